@@ -14,7 +14,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent / "compare"))
-import rows  # noqa: E402: the path comes first
+import procstat  # noqa: E402: the path comes first
+import rows  # noqa: E402
 import valgrind  # noqa: E402
 from cells import CELL_ERRORS  # noqa: E402
 from kvbench_tool import Kvbench  # noqa: E402
@@ -43,12 +44,24 @@ def stop_other_follower(cluster: Cluster, follower: Member) -> None:
     cluster.members.remove(other)
 
 
-def wait_until_applied(cluster: Cluster, follower: Member) -> None:
-    deadline = time.monotonic() + valgrind.TIMEOUT_SECONDS
-    while len({status["revision"] for status in cluster.wait_ready(valgrind.TIMEOUT_SECONDS)}) > 1:
-        if time.monotonic() > deadline:
-            raise ClusterError(f"{follower.name} did not apply all puts: {follower.log_tail()}")
-        time.sleep(0.2)
+def bytes_written(member: Member) -> int:
+    """The kernel's wchar leaves out what is sent to sockets."""
+    return int(re.findall(r"wchar: (\d+)", Path(f"/proc/{member.pid}/io").read_text())[0])
+
+
+def rests_for_a_second(member: Member) -> bool:
+    size, seconds = bytes_written(member), procstat.cpu_seconds(member.pid)
+    time.sleep(1)
+    return bytes_written(member) - size < 100_000 and procstat.cpu_seconds(member.pid) - seconds < 0.1
+
+
+def flush(cluster: Cluster, follower: Member, revision: int) -> None:
+    """Compacts, after which kvd flushes. An early `revision` drops next to no history, and 0 drops all."""
+    while len({status["revision"] for status in cluster.wait_ready()}) > 1 and not rests_for_a_second(follower):
+        pass  # The compaction would time out behind the puts that the follower has not applied yet.
+    cluster.kvbench.tool("compact", follower.endpoint, revision=revision, timeout=valgrind.TIMEOUT_SECONDS)
+    if not any(rests_for_a_second(follower) for _ in range(valgrind.TIMEOUT_SECONDS)):
+        raise ClusterError(f"{follower.name} is still busy {valgrind.TIMEOUT_SECONDS} s after the last put")
     if cluster.leader() is follower:
         raise ClusterError(f"the counted member {follower.name} became the leader; run again")
 
@@ -59,14 +72,15 @@ def profile(options: argparse.Namespace, tool: tuple[str, ...], puts: int) -> st
     with new_cluster(options) as cluster:
         follower = cluster.a_follower()
         rows.fill(cluster, data)
-        wait_until_applied(cluster, follower)
+        flush(cluster, follower, 1)
         valgrind.restart(cluster, follower, tool)
         stop_other_follower(cluster, follower)
 
         rows.put_all(cluster, streams=100, count=min(options.keys, options.puts), sequential=True, **data)
+        flush(cluster, follower, 2)
         if puts:
             rows.put_all(cluster, streams=100, count=puts, **data)
-        wait_until_applied(cluster, follower)
+        flush(cluster, follower, 3)
         valgrind.stop(follower)
         return valgrind.profile_of(follower).read_text()
 
@@ -92,35 +106,21 @@ def copies(options: argparse.Namespace) -> Figures:
     yield f"the same in values of {options.value_size} bytes", (full - base) / options.puts / options.value_size
 
 
-def written_at_rest(cluster: Cluster, follower: Member) -> int:
-    """Waits until the follower has stopped writing. The kernel's wchar leaves out what is sent to sockets."""
-    def so_far() -> int:
-        return int(re.findall(r"wchar: (\d+)", Path(f"/proc/{follower.pid}/io").read_text())[0])
-
-    wait_until_applied(cluster, follower)
-    deadline = time.monotonic() + valgrind.TIMEOUT_SECONDS
-    while time.monotonic() < deadline:
-        before = so_far()
-        time.sleep(2)
-        if so_far() - before < 100_000:
-            return so_far()
-    raise ClusterError(f"{follower.name} still writes {valgrind.TIMEOUT_SECONDS} s after the last put")
-
-
 def written(options: argparse.Namespace) -> Figures:
     """The values are random, because compression would hide a second copy."""
     data = {"keys": options.keys, "value_size": rows.LARGE_VALUE_BYTES, "values": "random"}
     with new_cluster(options) as cluster:
         follower = cluster.a_follower()
         stop_other_follower(cluster, follower)
-        rows.warm_up(cluster, rows.Dataset(data, options.puts))
-        before = written_at_rest(cluster, follower)
-        payload = options.puts * rows.LARGE_VALUE_BYTES
+        rows.warm_up(cluster, rows.Dataset(data, 4 * options.puts))
+        flush(cluster, follower, 1)
+        before = bytes_written(follower)
 
         rows.put_all(cluster, streams=10, count=options.puts, seed=2, **data)
-        yield f"bytes written for each byte of a 6 KB value, {options.keys:,} keys", (written_at_rest(cluster, follower) - before) / payload
-        cluster.kvbench.tool("compact", cluster.endpoints, target="leader", physical=True, timeout=valgrind.TIMEOUT_SECONDS)
-        yield "the same with one compaction of the history", (written_at_rest(cluster, follower) - before) / payload
+        for revision, words in ((2, f"bytes written for each byte of a 6 KB value, {options.keys:,} keys"),
+                                (0, "the same with one compaction of the history")):
+            flush(cluster, follower, revision)
+            yield words, (bytes_written(follower) - before) / (options.puts * rows.LARGE_VALUE_BYTES)
 
 
 PARTS = {part.__name__: part for part in (calls, copies, written)}
@@ -133,7 +133,7 @@ def main() -> None:
     parser.add_argument("--only", action="append", choices=PARTS, help="`calls` counts allocations and instructions")
     parser.add_argument("--keys", type=int, default=rows.HOT_KEYS, help="keys that the puts overwrite (%(default)s)")
     parser.add_argument("--value-size", type=int, default=256, help="bytes of a value, for calls and copies (%(default)s)")
-    parser.add_argument("--puts", type=int, default=100_000, help="counted puts (%(default)s)")
+    parser.add_argument("--puts", type=int, default=50_000, help="counted puts (%(default)s)")
     parser.add_argument("--profiles", type=Path, metavar="DIRECTORY", help="keep callgrind.out and dhat.json there")
     parser.add_argument("--work-dir", help="where the data directories go (the temporary directory)")
     parser.add_argument("--base-port", type=int, default=24500)

@@ -94,6 +94,7 @@ def compare_on_one_store(names: list[str], options: argparse.Namespace) -> None:
             rows.warm_up(cluster, row_of(names[0], options).dataset)
             if options.instructions:
                 valgrind.restart(cluster, cluster.members[0], valgrind.CALLGRIND)
+                take_turn(cluster, row_of(names[0], options, seed=0), options)  # The restart has emptied the caches.
         for name in names:
             compare(name, clusters, options)
 
@@ -119,6 +120,8 @@ def parse_options() -> argparse.Namespace:
     if options.instructions and options.members > 1:
         parser.error("--instructions needs a single member; bench/counts.py counts a follower")
     options.flags = flags_of(others)
+    if options.instructions and "duration" not in options.flags:
+        options.flags.setdefault("count", 20_000)  # Two seconds under Valgrind hold too few operations.
     return options
 
 

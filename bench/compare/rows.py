@@ -85,7 +85,7 @@ def put_all(cluster: Cluster, **flags: Any) -> dict[str, Any]:
 
 def fill(cluster: Cluster, flags: Flags) -> None:
     """Writes each key, in transactions if the server has them."""
-    batch = max(1, min(cluster.kind.max_batch, BATCH_BYTES // max(1, flags.get("max_value_size", flags["value_size"]))))
+    batch = max(1, min(cluster.kind.max_batch, BATCH_BYTES // max(1, flags["value_size"])))
     put_all(cluster, sequential=True, batch=batch, count=math.ceil(flags["keys"] / batch), streams=max(2, 50 // batch), **flags)
 
 

@@ -96,7 +96,9 @@ test_sources() {
   max_edited_sources=0
   need mmdebstrap debian-archive-keyring
   build release
-  PYTHONPATH=tests python3 -B -u tests/building/sources.py --jobs "$jobs" --packages "${build_packages[*]}" "$@"
+  # The build includes zkbench if ZooKeeper's library is installed.
+  PYTHONPATH=tests python3 -B -u tests/building/sources.py --jobs "$jobs" \
+    --packages "${build_packages[*]} libzookeeper-st-dev" "$@"
 }
 
 test_readme() {

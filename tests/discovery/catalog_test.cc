@@ -1,4 +1,5 @@
 // The registry, its names in DNS, and the ranges of large clusters.
+#include "absl/strings/str_cat.h"
 #include "cluster/agent/network/host_subnet.h"
 #include "cluster/discovery/dns_state.h"
 #include "cluster/net/dns/dns_registry.h"

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 
+#include "absl/strings/str_cat.h"
 #include "base/files.h"
 #include "cluster/registry/live_file.h"
 #include "tests/edge/view.h"

@@ -16,6 +16,13 @@ elseif(KEELSON_GOLD)
   add_link_options(-fuse-ld=gold)
 endif()
 
+# Nothing catches exceptions, and the code that cleans up after them costs the compiler a sixth. But
+# the headers of newer RocksDB throw them.
+find_file(KEELSON_THROWING_HEADER rocksdb/multi_scan.h)
+if(NOT KEELSON_THROWING_HEADER)
+  set(no_exceptions -fno-exceptions)
+endif()
+
 # Each folder of tests declares its own binaries.
 file(GLOB folders RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS */CMakeLists.txt)
 foreach(file ${folders})
@@ -27,9 +34,8 @@ foreach(file ${folders})
   if(KEELSON_FUZZ)
     list(APPEND options -fno-sanitize=fuzzer-no-link)  # what they test has it
   endif()
-  # A failed test names its line by itself: it needs no line numbers for debuggers. Nothing catches
-  # exceptions, and the code that cleans up after them costs the compiler a sixth.
+  # A failed test names its line by itself: it needs no line numbers for debuggers.
   set_property(DIRECTORY PROPERTY COMPILE_OPTIONS
-    "$<$<NOT:$<CONFIG:Debug>>:${options}>" $<$<CONFIG:Release>:-g0> -fno-exceptions)
+    "$<$<NOT:$<CONFIG:Debug>>:${options}>" $<$<CONFIG:Release>:-g0> ${no_exceptions})
   add_subdirectory(${folder})
 endforeach()

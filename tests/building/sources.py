@@ -88,7 +88,8 @@ def compiler_of(system: str, packages: list[str]) -> list[str]:
 def compiles(compiler: list[str], unit: Unit) -> bool:
     # Newer libraries deprecate names whose replacements Debian 12 lacks. Only the supported systems
     # must be free of warnings, so the caller adds -Werror.
-    flags = [flag for flag in unit.flags if flag != "-Werror"]
+    # CMake also leaves exceptions on beside a newer RocksDB.
+    flags = [flag for flag in unit.flags if flag not in ("-Werror", "-fno-exceptions")]
     done = subprocess.run([*compiler, *flags, f"-I{REPOSITORY}", "-fsyntax-only", "-xc++", "-"],
                           input="".join(f'#include "{name}"\n' for name in unit.sources),
                           capture_output=True, text=True, check=False)

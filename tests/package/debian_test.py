@@ -12,7 +12,7 @@ from pathlib import Path
 
 sys.path.insert(0, "deploy")
 import operating  # noqa: E402: the path comes first
-from machine import Machine, make_origin, run, wait_until  # noqa: E402
+from machine import Machine, download_dependencies, make_origin, run, wait_until  # noqa: E402
 from manual import Page  # noqa: E402
 from network import three_namespaces  # noqa: E402
 
@@ -106,6 +106,8 @@ def main() -> None:
         make_origin(origin, [*build.glob("packages/*.deb"), *build.glob("packages/*.tar.gz"),
                              Path("tests/package/outside/main.cc")],
                     ["etcd-server", "etcd-client", "g++", "pkg-config", "curl"])
+        if options.older:
+            download_dependencies(origin, options.older)
         with Machine(scratch / "single", origin, networks[0]) as machine:
             the_tarball_needs_no_package(machine, page)
             a_member_serves_once_it_is_installed(machine)

@@ -56,6 +56,12 @@ def make_origin(root: Path, files: list[Path], others: list[str]) -> None:
     run("chroot", root, "apt-get", "-qq", "install", "--download-only", *ours, *others)
 
 
+def download_dependencies(root: Path, package: Path) -> None:
+    """An older package needs libraries that today's programs contain."""
+    needed = subprocess.check_output(["dpkg-deb", "--field", package, "Depends"], text=True).strip()
+    run("chroot", root, "apt-get", "-qq", "satisfy", "--download-only", needed)
+
+
 def own_control_groups() -> list[Path]:
     """Returns the groups of this process in the hierarchies in which systemd tracks its services."""
     top = Path("/sys/fs/cgroup")

@@ -107,11 +107,17 @@ test_packages() {
   python3 -u tests/package/debian_test.py build/release "$@"
 }
 
+# QEMU's user mode runs vfork as fork, so posix_spawn cannot report a missing program. It has no
+# netlink for netfilter. And it can need more than the 400 ms that the last test gives its first call.
+not_emulated=(SubprocessTest.AMissingProgramIsNotFound ProgramTest.ItsExitStatusIsThatOfAShell
+  'ConntrackTest.*' KvctlErrorsTest.EachIsToldWithTheNextStep)
+
 test_arm64() {
   need zsh fish rsync restic openssh-client
   make_packages arm64
   python3 -B tests/package/mixed_architectures_test.py build/release/bin \
     qemu-aarch64 -L $sysroot build/arm64/bin/kvd
   build arm64 --target fast_tests
-  run_ctest arm64 fast
+  say "the emulator cannot run: ${not_emulated[*]}"
+  GTEST_FILTER=-$(IFS=:; echo "${not_emulated[*]}") run_ctest arm64 fast
 }

@@ -108,9 +108,10 @@ test_packages() {
 }
 
 # QEMU's user mode runs vfork as fork, so posix_spawn cannot report a missing program. It has no
-# netlink for netfilter. And it can need more than the 400 ms that the last test gives its first call.
+# netlink for netfilter, and a test cannot execute itself again. And it can need more than the 400 ms
+# that the last test gives its first call.
 not_emulated=(SubprocessTest.AMissingProgramIsNotFound ProgramTest.ItsExitStatusIsThatOfAShell
-  'ConntrackTest.*' KvctlErrorsTest.EachIsToldWithTheNextStep)
+  'ConntrackTest.*' 'CallCheckDeathTest.*' KvctlErrorsTest.EachIsToldWithTheNextStep)
 
 test_arm64() {
   need zsh fish rsync restic openssh-client

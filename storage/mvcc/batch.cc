@@ -11,13 +11,11 @@
 namespace keelson::storage {
 namespace {
 
-uint64_t LiveBytes(std::string_view key, const KeyValue& kv) {
-  return kRecordOverheadBytes + key.size() + kv.value.size();
+uint64_t LiveBytes(const Version& pair) {
+  return kRecordOverheadBytes + pair.key.size() + pair.value.size();
 }
 
 constexpr char kTooMuchWorkText[] = "the request is too large for one step";
-
-bool IsLive(const VersionPtr& version) { return version != nullptr && !version->deleted(); }
 
 }  // namespace
 
@@ -27,7 +25,9 @@ bool IsTooMuchWork(const absl::Status& status) {
 
 Batch::Batch(StoreCore* core)
     : core_(core),
-      reader_(core->db.get(), nullptr, core->held.get(), core->state.revision),
+      buffer_(core->buffer.get()),
+      first_pending_(buffer_->active().changes.size()),
+      reader_(core->reader()),
       base_revision_(core->state.revision),
       state_(core->state) {
   KEELSON_CHECK(!core->batch_open, "one batch at a time");
@@ -37,7 +37,9 @@ Batch::Batch(StoreCore* core)
 Batch::~Batch() {
   core_->batch_open = false;
   // What was written but not published is there for good: the store must not show it any more.
-  if (!prepared_) core_->handed_over = false;
+  if (stage_ != Stage::kOpen) return;
+  core_->handed_over = false;
+  buffer_->TakeBack(first_pending_);
 }
 
 void Batch::HandOver(uint64_t disk_room) {
@@ -69,23 +71,14 @@ void Batch::BeginRequest() {
 void Batch::KeepRequest() {
   request_open_ = false;
   sub_ = 0;
-  log_.clear();
   leases_.Keep();
   attachments_.Keep();
   meta_.Keep();
 }
 
-void Batch::NoteStamp() {
-  if (sub_ == 0) return;
-  if (stamp_.time_ms != 0) stamp_.time_ms = time_ms();
-  const bool differs = stamps_.empty() ? stamp_.time_ms != 0 : stamps_.back().second != stamp_;
-  if (differs) stamps_.emplace_back(state_.revision + 1, stamp_);
-}
-
 int64_t Batch::EndRequest() {
   KEELSON_CHECK(request_open_, "a request ends once");
   state_.timeline.Advance(stamp_.time_ms, state_.revision + 1, sub_ > 0);
-  NoteStamp();
   state_.revision = revision();
   KeepRequest();
   return state_.revision;
@@ -93,14 +86,11 @@ int64_t Batch::EndRequest() {
 
 void Batch::AbortRequest() {
   KEELSON_CHECK(request_open_, "a request ends once");
-  if (log_.size() != static_cast<size_t>(sub_)) {
-    KEELSON_CHECK(spill_ != nullptr, "each change in memory notes what it overwrote");
+  if (static_cast<size_t>(sub_) > pending_count()) {
     AbortSpilled();
-  }
-  for (; !log_.empty(); log_.pop_back(), pending_.pop_back()) {
-    Overwritten& before = log_.back();
-    before.entry->version = std::move(before.version);
-    before.entry->changed = before.changed;
+  } else if (sub_ > 0) {
+    buffer_->TakeBack(buffer_->active().changes.size() - sub_);
+    if (ordered_.changes > pending_count()) ordered_ = {};
   }
   leases_.RollBack();
   attachments_.RollBack();
@@ -109,130 +99,78 @@ void Batch::AbortRequest() {
   KeepRequest();
 }
 
-VersionPtr Batch::IfItCounts(VersionPtr version) const {
-  const bool gone =
-      version != nullptr && version->deleted() && version->mod.main <= state_.compact_revision;
-  return gone ? nullptr : version;
-}
-
-absl::StatusOr<Batch::Entry*> Batch::Load(std::string_view key) {
-  if (Entry* const known = overlay_.Find(key)) {
-    ++work_;
-    return known;
-  }
+absl::StatusOr<VersionPtr> Batch::Load(std::string_view key, RecordReader::Cache cache) {
+  KEELSON_TRY(Charge(1));
   if (spill_ != nullptr) {
     KEELSON_TRY_VALUE(spilled, spill_->reader().ReadLatest(key));
-    if (spilled != nullptr) return overlay_.Add(key, std::move(spilled));
+    if (spilled != nullptr) return spilled;
   }
-  RecentVersions::Slot* const recent = core_->recent.Find(key);
-  if (absl::Status status = Charge(recent == nullptr ? kColdReadWork : 1); !status.ok())
-    return status;
-  if (recent != nullptr) return overlay_.Add(key, recent->version, recent);
-  absl::StatusOr<VersionPtr> version = reader_.ReadLatest(key);
-  if (!version.ok()) return version.status();
-  if (IsLive(*version)) work_ += BytesWork((*version)->kv->value.size());
-  return overlay_.Add(key, *std::move(version));
+  if (auto buffered = core_->buffer->Find(key, kNewest, /*counts_as_use=*/true))
+    return *std::move(buffered);
+  KEELSON_TRY(Charge(kColdReadWork - 1));
+  KEELSON_TRY_VALUE(version, RecordReader(core_->buffer.get()).ReadLatest(key, cache));
+  if (version != nullptr) work_ += BytesWork(version->value.size());
+  return version;
 }
 
-absl::StatusOr<VersionPtr> Batch::Current(std::string_view key) {
-  const auto at = Load(key);
-  if (!at.ok()) return at.status();
-  return IfItCounts((*at)->version);
-}
-
-absl::StatusOr<VersionPtr> Batch::ReadUndo(Revision superseded_by, std::string_view key) {
-  if (absl::Status status = Charge(kColdReadWork); !status.ok()) return status;
-  if (superseded_by.main <= base_revision_) return reader_.ReadUndo(superseded_by, key);
-  if (spill_ != nullptr && (pending_.empty() || superseded_by < pending_.front().change.rev)) {
-    return spill_->reader().ReadUndo(superseded_by, key);
-  }
-  auto it = std::lower_bound(
-      pending_.begin(), pending_.end(), superseded_by,
-      [](const PendingChange& pending, Revision rev) { return pending.change.rev < rev; });
-  KEELSON_CHECK(it != pending_.end() && it->change.rev == superseded_by,
-                "each change of the batch is pending");
-  KEELSON_CHECK(it->change.now->key == key, "a chain stays with its key");
-  return it->previous;
-}
-
-void Batch::Install(Entry* at, std::shared_ptr<Version> version, VersionPtr previous) {
+// Even a tombstone that is compacted counts as replaced: an older view finds its pair behind it.
+void Batch::Install(VersionPtr now, VersionPtr replaced) {
   KEELSON_CHECK(request_open_, "changes belong to a request");
-  const std::string& key = at->key;
-  ChainPosition position = PushVersion(previous.get(), version->mod, state_.compact_revision);
-  version->depth = position.depth;
-  version->jumps = std::move(position.jumps);
-
-  PendingChange pending;
-  pending.bytes_before = state_.undo_bytes;
-  pending.change.rev = version->mod;
-  pending.change.deleted = version->deleted();
-  state_.undo_bytes += kRecordOverheadBytes + key.size();
-  if (IsLive(previous)) {
-    pending.change.prev = previous->kv;
-    state_.undo_bytes += previous->kv->value.size();
-    state_.live_bytes -= LiveBytes(key, *previous->kv);
+  NoteSizeAndLease(*now, replaced);
+  const bool is_new = !IsLive(replaced);
+  BufferedChange change{std::move(now), std::move(replaced), state_.undo_bytes};
+  state_.undo_bytes +=
+      is_new ? kRecordOverheadBytes + change.now->key.size() : LiveBytes(*change.replaced);
+  if (sub_ == 0 && stamp_.time_ms != 0) change.time_ms = time_ms();
+  if (change.time_ms != 0 && !stamp_.author.empty()) {
+    if (author_ == nullptr || *author_ != stamp_.author)
+      author_ = std::make_shared<std::string>(stamp_.author);
+    change.author = author_;
   }
-  if (version->deleted()) {
-    auto now = std::make_shared<KeyValue>();
-    now->key = key;
-    now->mod_revision = version->mod.main;
-    pending.change.now = std::move(now);
-  } else {
-    pending.change.now = version->kv;
-    state_.live_bytes += LiveBytes(key, *version->kv);
-  }
-  MoveAttachment(key, IsLive(previous) ? previous->kv->lease : 0,
-                 version->deleted() ? 0 : version->kv->lease);
-  pending.previous = std::move(previous);
-  pending_.push_back(std::move(pending));
+  buffer_->Add(std::move(change), is_new || spill_ != nullptr);
   ++sub_;
   work_ += kChangeWork;
-
-  log_.push_back(
-      {at, std::exchange(at->version, std::move(version)), std::exchange(at->changed, true)});
 }
 
-void Batch::MoveAttachment(std::string_view key, int64_t from, int64_t to) {
-  if (from == to) return;
-  if (from != 0) attachments_.Set(LeaseAttachmentKey(from, key), std::nullopt);
-  if (to != 0) attachments_.Set(LeaseAttachmentKey(to, key), std::string());
+void Batch::NoteSizeAndLease(const Version& now, const VersionPtr& replaced) {
+  if (IsLive(replaced)) state_.live_bytes -= LiveBytes(*replaced);
+  if (!now.deleted()) state_.live_bytes += LiveBytes(now);
+  const int64_t former = replaced != nullptr ? replaced->lease : 0;
+  if (former == now.lease) return;
+  if (former != 0) attachments_.Set(LeaseAttachmentKey(former, now.key), std::nullopt);
+  if (now.lease != 0) attachments_.Set(LeaseAttachmentKey(now.lease, now.key), std::string());
 }
 
 absl::StatusOr<PutResult> Batch::Put(std::string_view key, std::string_view value, int64_t lease) {
   KEELSON_CHECK(!key.empty(), "a key is not empty");
-  const auto at = Load(key);
-  if (!at.ok()) return at.status();
-  VersionPtr previous = IfItCounts((*at)->version);
-  auto version = std::make_shared<Version>();
-  version->mod = {state_.revision + 1, sub_};
-  auto kv = std::make_shared<KeyValue>();
-  kv->key = std::string(key);
-  kv->value = std::string(value);
-  if (kMutantFlushLosesByte && core_->unflushed_bytes == 0 && core_->revision_at_flush > 0) {
-    kv->value.resize(kv->value.size() - std::min<size_t>(kv->value.size(), 1));
-  }
-  kv->lease = lease;
-  kv->mod_revision = version->mod.main;
-  const bool existed = IsLive(previous);
-  kv->create_revision = existed ? previous->kv->create_revision : kv->mod_revision;
-  kv->version = existed ? previous->kv->version + 1 : 1;
-  version->kv = kv;
-  PutResult result{existed ? previous->kv : nullptr, std::move(kv)};
-  Install(*at, std::move(version), std::move(previous));
+  KEELSON_TRY_VALUE(replaced, Load(key, RecordReader::Cache::kLeave));
+  if (kMutantFlushLosesByte && core_->unflushed_commits == 0)
+    value.remove_suffix(std::min<size_t>(value.size(), 1));
+  KeyValueRef pair;
+  pair.key = key;
+  pair.value = value;
+  pair.lease = lease;
+  pair.mod_revision = next_change().main;
+  pair.create_revision = IsLive(replaced) ? replaced->create_revision : pair.mod_revision;
+  pair.version = IsLive(replaced) ? replaced->version + 1 : 1;
+  VersionPtr now =
+      MakeVersion(pair, sub_, PushVersion(replaced.get(), next_change(), state_.compact_revision));
+  PutResult result{PairOf(replaced), Shown(now)};
+  Install(std::move(now), std::move(replaced));
   return result;
 }
 
+absl::Status Batch::Remove(const VersionPtr& pair) {
+  const Revision mod = next_change();
+  Install(MakeTombstone(pair->key, mod, PushVersion(pair.get(), mod, state_.compact_revision)),
+          pair);
+  return SpillIfLarge();
+}
+
 absl::StatusOr<KeyValuePtr> Batch::Delete(std::string_view key) {
-  const auto at = Load(key);
-  if (!at.ok()) return at.status();
-  VersionPtr previous = IfItCounts((*at)->version);
-  if (!IsLive(previous)) return KeyValuePtr();
-  KeyValuePtr removed = previous->kv;
-  auto version = std::make_shared<Version>();
-  version->mod = {state_.revision + 1, sub_};
-  Install(*at, std::move(version), std::move(previous));
-  KEELSON_TRY(SpillIfLarge());
-  return removed;
+  KEELSON_TRY_VALUE(version, Load(key, RecordReader::Cache::kLeave));
+  if (IsLive(version)) KEELSON_TRY(Remove(version));
+  return PairOf(std::move(version));
 }
 
 absl::Status Batch::SetCompactRevision(int64_t revision) {
@@ -242,20 +180,14 @@ absl::Status Batch::SetCompactRevision(int64_t revision) {
   // The first record above it knows the bytes of all records before it. Revision 1 changed nothing.
   const Revision first{std::max<int64_t>(revision + 1, 2), 0};
   uint64_t dropped = state_.undo_bytes;
-  if (first.main <= base_revision_) {
-    auto bytes = core_->db->Get({}, kUndo, UndoKey(first));
+  if (first.main <= state_.revision) {
+    auto bytes = reader_.Get(kUndo, UndoKey(first));
     if (!bytes.ok()) return bytes.status();
     UndoHead head;
     if (!*bytes || !DecodeUndoHead(**bytes, &head)) {
       return reader_.Damaged("the first record above a compaction is missing or damaged");
     }
     dropped = head.bytes_before;
-  } else if (first.main <= state_.revision) {
-    auto it = std::lower_bound(
-        pending_.begin(), pending_.end(), first,
-        [](const PendingChange& pending, Revision rev) { return pending.change.rev < rev; });
-    KEELSON_CHECK(it != pending_.end(), "each revision of the batch changed something");
-    dropped = it->bytes_before;
   }
   KEELSON_CHECK(dropped >= state_.dropped_bytes, "what is dropped stays dropped");
   state_.compact_revision = revision;
@@ -274,22 +206,18 @@ void Batch::SkipRevisions(int64_t revisions) {
 
 absl::Status Batch::TakeOver(Revision at, std::string_view key, const KeyValue* pair) {
   KEELSON_CHECK(!request_open_ && !key.empty(), "a key is taken over between requests");
-  const auto entry = Load(key);
-  if (!entry.ok()) return entry.status();
-  const VersionPtr previous = IfItCounts((*entry)->version);
-  const KeyValue* const replaced = IsLive(previous) ? previous->kv.get() : nullptr;
-  auto version = std::make_shared<Version>();
-  version->mod = at;
-  if (pair != nullptr) version->kv = std::make_shared<const KeyValue>(*pair);
-  if (replaced != nullptr) state_.live_bytes -= LiveBytes(key, *replaced);
-  if (pair != nullptr) state_.live_bytes += LiveBytes(key, *pair);
-  MoveAttachment(key, replaced != nullptr ? replaced->lease : 0, pair != nullptr ? pair->lease : 0);
+  KEELSON_CHECK(pending_count() == 0, "keys are taken over before the batch's first change");
+  KEELSON_TRY_VALUE(replaced, Load(key, RecordReader::Cache::kLeave));
+  KeyValueRef taken = pair != nullptr ? KeyValueRef(*pair) : KeyValueRef();
+  taken.key = key;
+  taken.mod_revision = at.main;
+  VersionPtr version =
+      pair != nullptr ? MakeVersion(taken, at.sub, {}) : MakeTombstone(key, at, {});
+  NoteSizeAndLease(*version, replaced);
   attachments_.Keep();
-  const int more = (pair != nullptr ? 1 : 0) - (replaced != nullptr ? 1 : 0);
+  const int more = (pair != nullptr ? 1 : 0) - (IsLive(replaced) ? 1 : 0);
   if (more != 0) taken_over_.emplace_back(key, more);
-  (*entry)->version = std::move(version);
-  (*entry)->changed = true;
-  (*entry)->recent = nullptr;  // never held: `at` says nothing of the store's revision
+  buffer_->TakeOver(std::move(version));
   return absl::OkStatus();
 }
 
@@ -303,7 +231,7 @@ absl::StatusOr<std::optional<std::string>> Batch::GetLease(int64_t id) {
   const std::string key = LeaseRecordKey(id);
   if (const RawOverlay::Value* own = leases_.Find(key)) return *own;
   if (const std::string* recent = core_->recent_leases.Find(key)) return *recent;
-  auto record = core_->db->Get({}, kLeases, key);
+  auto record = reader_.Get(kLeases, key);
   if (record.ok()) core_->recent_leases.Note(key, *record);
   return record;
 }
@@ -319,7 +247,7 @@ void Batch::DeleteMeta(std::string_view name) {
 absl::StatusOr<std::optional<std::string>> Batch::GetMeta(std::string_view name) {
   const std::string key = std::string(kBlobPrefix).append(name);
   if (const RawOverlay::Value* own = meta_.Find(key)) return *own;
-  return core_->db->Get({}, kMeta, key);
+  return reader_.Get(kMeta, key);
 }
 
 }  // namespace keelson::storage

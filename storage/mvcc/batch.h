@@ -1,4 +1,5 @@
-// What is behind ApplyBatch: an overlay over the committed state.
+// What is behind ApplyBatch: changes of keys go straight to the write buffer, and other records
+// wait in overlays for the commit.
 #pragma once
 
 #include <algorithm>
@@ -10,10 +11,7 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
-#include "rocksdb/iterator.h"
-#include "rocksdb/write_batch.h"
 #include "storage/mvcc/apply_batch.h"
-#include "storage/mvcc/key_overlay.h"
 #include "storage/mvcc/live_scan.h"
 #include "storage/mvcc/raw_overlay.h"
 #include "storage/mvcc/record_reader.h"
@@ -28,12 +26,12 @@ inline constexpr uint64_t kChangeWork = 2;
 inline constexpr uint64_t kCountWork = 400;
 inline uint64_t BytesWork(uint64_t bytes) { return bytes >> 12; }
 
-class Batch : private UndoSource {
+class Batch {
  public:
   explicit Batch(StoreCore* core);
-  ~Batch() override;
+  ~Batch();
 
-  void Expect(std::span<const std::string_view> keys) const { core_->recent.Prefetch(keys); }
+  void Expect(std::span<const std::string_view> keys) const { buffer_->Prefetch(keys); }
   void SetStamp(Stamp stamp) { stamp_ = std::move(stamp); }
   int64_t time_ms() const { return std::max(stamp_.time_ms, state_.timeline.time_ms); }
   void BeginRequest();
@@ -79,94 +77,83 @@ class Batch : private UndoSource {
 
  private:
   class Stored;
-  using Entry = KeyOverlay::Entry;
-  // What a change of the open request overwrote.
-  struct Overwritten {
-    Entry* entry = nullptr;
-    VersionPtr version;
-    bool changed = false;
-  };
-  struct PendingChange {
-    Change change;
-    VersionPtr previous;  // what the undo record holds
-    uint64_t bytes_before = 0;
+  enum class Stage { kOpen, kPrepared, kPublished };
+  // The pending changes by key. Only a batch that reads a range pays for the order.
+  struct Ordered {
+    absl::btree_map<std::string_view, VersionPtr> newest;
+    size_t changes = 0;  // that it has taken
   };
 
-  // The entry of `key`, read at its first use.
-  absl::StatusOr<Entry*> Load(std::string_view key);
-  // The newest version that counts: null also for a tombstone that the compaction revision covers.
-  absl::StatusOr<VersionPtr> Current(std::string_view key);
-  VersionPtr IfItCounts(VersionPtr version) const;
-  absl::StatusOr<VersionPtr> ReadUndo(Revision superseded_by, std::string_view key) override;
+  // The batch's changes since it has last spilled, in revision order.
+  size_t pending_count() const { return buffer_->active().changes.size() - first_pending_; }
+  const BufferedChange& pending(size_t i) const {
+    return buffer_->active().changes[first_pending_ + i];
+  }
+
+  // The newest version of `key`, which may be a tombstone or null.
+  absl::StatusOr<VersionPtr> Load(std::string_view key, RecordReader::Cache cache);
+  // The version that counts at `at` (<= 0: now).
+  absl::StatusOr<VersionPtr> GoBack(VersionPtr version, int64_t at);
   absl::Status CheckRevision(int64_t at) const;
-  absl::StatusOr<VersionPtr> VersionAt(const Stored& latest);
-  // Calls visit(key, version) in key order for each record of the range, until it returns false or
-  // an error. It may leave out keys that do not exist at `at`.
+  const Ordered& OrderPending();
+  // Calls visit(pair) in key order for each pair of the range at `at`, until it returns false.
   template <typename Visit>
   absl::Status Walk(const KeyRange& range, int64_t at, Visit visit);
 
-  // Makes `version` (mod and kv set) the newest of the key at `at`.
-  void Install(Entry* at, std::shared_ptr<Version> version, VersionPtr previous);
-  void MoveAttachment(std::string_view key, int64_t from, int64_t to);
+  Revision next_change() const { return {state_.revision + 1, sub_}; }
+  void Install(VersionPtr now, VersionPtr replaced);
+  absl::Status Remove(const VersionPtr& pair);
+  void NoteSizeAndLease(const Version& now, const VersionPtr& replaced);
   void KeepRequest();
-  void NoteStamp();
 
-  size_t GuessEncodedBytes() const;
-  absl::Status StopHoldingIfMuch(size_t batch_bytes);
-  void EncodeLatest(rocksdb::WriteBatch* out);
-  void EncodeChanges(rocksdb::WriteBatch* out);
-  void NoteSuperseded(const PendingChange& pending);
-  void EncodeRaw(Family family, const RawOverlay& overlay, rocksdb::WriteBatch* out) const;
-  void EncodeRecords(rocksdb::WriteBatch* out) const;
+  static Change ChangeOf(const BufferedChange& change);
+  void WriteRecords();
   void NoteKey(std::string_view key, bool exists);
   void NoteChanges();
-  void NoteLatest();
   absl::Status Charge(uint64_t units);
 
   // batch_spill.cc
   absl::Status SpillIfLarge();
   absl::Status SpillPending();
+  absl::Status OpenSpill();
+  void CloseSpill();
   void ForgetPending();
   void AbortSpilled();
   absl::Status PrepareSpilled();
   absl::Status NoteSpilled();
 
   StoreCore* const core_;
-  RecordReader reader_;                   // of the committed state
+  WriteBuffer* buffer_;                   // the store's, or that of the spill
+  size_t first_pending_;                  // among its changes
+  const RecordReader reader_;             // of the committed state
   std::unique_ptr<LiveScan> lease_keys_;  // Leases that end together share it.
   const int64_t base_revision_;
   StoreState state_;  // with the finished requests and, but for revision, the open one
-  KeyOverlay overlay_;
+  Ordered ordered_;
   RawOverlay leases_;
   RawOverlay attachments_;
   RawOverlay meta_;
-  std::vector<PendingChange> pending_;  // in revision order
   // Keys that TakeOver has brought (1) or removed (-1), for the counts.
   std::vector<std::pair<std::string, int>> taken_over_;
 
-  Stamp stamp_;  // of the next requests
-  // Each holds from its revision up to that of the next one.
-  std::vector<std::pair<int64_t, Stamp>> stamps_;
+  Stamp stamp_;                                // of the next requests
+  std::shared_ptr<const std::string> author_;  // the last one, which its changes share
 
   uint64_t work_ = 0;
   uint64_t limit_ = UINT64_MAX;  // of work_
 
   uint64_t spill_room_ = 0;
-  std::unique_ptr<Spill> spill_;  // has the changes before `pending_`
+  std::unique_ptr<Spill> spill_;  // has all changes, if it exists
   absl::Status spill_failure_;    // Prepare returns it, whatever the request has made of it.
   bool ingested_ = false;
 
-  bool prepared_ = false;
-  uint64_t written_bytes_ = 0;
-  uint64_t spared_bytes_ = 0;      // of held versions that it replaced
-  uint64_t superseded_bytes_ = 0;  // by this batch, of what is unflushed
+  Stage stage_ = Stage::kOpen;
   std::optional<std::string> configuration_;
   CommitResult result_;
 
   bool request_open_ = false;
   int64_t sub_ = 0;  // changes of the open request
   StoreState state_before_request_;
-  std::vector<Overwritten> log_;  // one for each pending change of the open request
 };
 
 }  // namespace keelson::storage

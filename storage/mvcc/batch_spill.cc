@@ -4,6 +4,8 @@
 #include "base/check.h"
 #include "base/try.h"
 #include "storage/mvcc/batch.h"
+#include "storage/mvcc/flush.h"
+#include "storage/mvcc/merged_scan.h"
 
 namespace keelson::storage {
 namespace {
@@ -15,101 +17,102 @@ constexpr uint64_t kPendingOverheadBytes = 1024;  // of a change, besides its ke
 absl::Status Batch::SpillIfLarge() {
   if (spill_room_ == 0 || !spill_failure_.ok()) return spill_failure_;
   const uint64_t bytes =
-      state_.undo_bytes - pending_.front().bytes_before + pending_.size() * kPendingOverheadBytes;
+      state_.undo_bytes - pending(0).bytes_before + pending_count() * kPendingOverheadBytes;
   if (bytes >= core_->db->options().spill_bytes) spill_failure_ = SpillPending();
   return spill_failure_;
 }
 
-absl::Status Batch::SpillPending() {
+absl::Status Batch::OpenSpill() {
   KEELSON_CHECK(core_->handed_over && taken_over_.empty(), "only requests beside the loop spill");
-  if (spill_ == nullptr) {
-    KEELSON_TRY_VALUE(spill, Spill::Open(core_->db.get(), spill_room_));
-    spill_ = std::move(spill);
-    result_.spilled = SpilledChanges{.first_revision = base_revision_ + 1};
-  }
-  NoteStamp();
-  rocksdb::WriteBatch out(GuessEncodedBytes());
-  EncodeLatest(&out);
-  EncodeChanges(&out);
-  EncodeRaw(kLeaseKeys, attachments_, &out);
-  for (const PendingChange& pending : pending_) result_.spilled->totals.Add(pending.change);
+  KEELSON_TRY_VALUE(spill, Spill::Open(core_->db.get(), spill_room_));
+  spill_ = std::move(spill);
+  result_.spilled = SpilledChanges{.first_revision = base_revision_ + 1};
+  for (size_t i = 0; i < pending_count(); ++i) spill_->buffer()->Add(pending(i), /*is_new=*/true);
+  buffer_->TakeBack(first_pending_);
+  buffer_ = spill_->buffer();
+  first_pending_ = 0;
+  return absl::OkStatus();
+}
+
+absl::Status Batch::SpillPending() {
+  if (spill_ == nullptr) KEELSON_TRY(OpenSpill());
+  for (size_t i = 0; i < pending_count(); ++i) result_.spilled->totals.Add(ChangeOf(pending(i)));
+  for (const auto& [key, value] : attachments_.map()) spill_->Set(kLeaseKeys, key, value);
+  absl::Status status = spill_->Settle(state_.undo_bytes - core_->state.undo_bytes);
   ForgetPending();
-  return spill_->Add(out);
+  return status;
 }
 
 void Batch::ForgetPending() {
-  log_.clear();
-  pending_.clear();
-  overlay_.Clear();
+  first_pending_ = buffer_->active().changes.size();
+  ordered_ = {};
   attachments_ = {};
+}
+
+void Batch::CloseSpill() {
+  buffer_ = core_->buffer.get();
+  ForgetPending();
+  spill_ = nullptr;
 }
 
 // The spill does not tell requests apart, so only the first one can be taken back.
 void Batch::AbortSpilled() {
+  KEELSON_CHECK(spill_ != nullptr, "the changes of a request are pending unless they have spilled");
   if (state_.revision != base_revision_) {
     spill_failure_.Update(absl::DataLossError(
         core_->db->Describe("a large change has failed after its first revision")));
   }
-  ForgetPending();
-  stamps_.clear();
-  superseded_bytes_ = 0;
-  spill_ = nullptr;
+  CloseSpill();
   result_.spilled.reset();
 }
 
 absl::Status Batch::PrepareSpilled() {
   KEELSON_TRY(SpillPending());
-  prepared_ = true;
+  stage_ = Stage::kPrepared;
   // The state before the batch is flushed first, and a crash may leave just that.
-  KEELSON_TRY(core_->CompleteMemtables());
+  core_->CompleteGeneration();
   KEELSON_TRY(NoteSpilled());
-  rocksdb::WriteBatch out;
-  EncodeRecords(&out);
-  core_->counts.Save(*core_->db, state_.applied.index.value(),
-                     core_->db->retention().droppable_below(), &out);
-  KEELSON_TRY(spill_->Add(out));
-  if (spill_->fits()) return spill_->Export();
-  // A delete must work on a disk that is nearly full: a compaction can free the room afterwards.
-  out.Clear();
-  KEELSON_TRY(spill_->CopyTo(&out));
-  spill_ = nullptr;
-  written_bytes_ = out.GetDataSize();
-  return core_->db->Write(&out);
+  if (!spill_->fits()) {
+    // A delete must work on a disk that is nearly full: a compaction can free the room afterwards.
+    KEELSON_TRY(spill_->CopyTo(core_->buffer.get()));
+    CloseSpill();
+    WriteRecords();
+    return absl::OkStatus();
+  }
+  WriteRecords();
+  core_->SaveState(state_, [this](std::string_view key, const RawOverlay::Value& value) {
+    spill_->Set(kMeta, key, value);
+  });
+  return spill_->Export();
 }
 
 absl::Status Batch::NoteSpilled() {
-  result_.revision = state_.revision;
-  core_->recent.Clear();
-  for (const auto& [key, record] : leases_.map()) core_->recent_leases.Note(key, record);
   KEELSON_TRY(spill_->ForEach(kLeaseKeys, [this](std::string_view key, Spill::Value value) {
     core_->db->gaps(kLeaseKeys).Note(key, value.has_value(), state_.revision);
     return absl::OkStatus();
   }));
-  return spill_->ForEach(kUndo, [this](std::string_view, Spill::Value value) {
-    UndoHead head;
-    if (!DecodeUndoHead(*value, &head)) return spill_->reader().Damaged("a record is damaged");
+  return spill_->ForEachChange([this](const HistoryRecord& record) {
+    const UndoHead& head = record.head;
     if (head.change_deleted == head.previous_live) NoteKey(head.key, !head.change_deleted);
     return absl::OkStatus();
   });
 }
 
 absl::Status Batch::Ingest() {
-  KEELSON_CHECK(prepared_ && spill_ != nullptr, "Prepare has left files to ingest");
-  KEELSON_TRY(core_->db->FlushHere());
+  KEELSON_CHECK(stage_ == Stage::kPrepared && spill_ != nullptr, "Prepare has left files");
+  KEELSON_TRY(core_->db->CheckFlush());
+  core_->buffer->Freeze();
+  KEELSON_TRY(FlushFrozen(*core_->buffer,
+                          core_->db->retention().BoundOfFlush(core_->state.compact_revision)));
   KEELSON_TRY(spill_->Ingest());
-  spill_ = nullptr;
+  core_->buffer->ForgetCache();
+  CloseSpill();
   ingested_ = true;
   return absl::OkStatus();
 }
 
 bool Batch::MayHaveChanged(const KeyRange& range) const {
-  if (spill_ == nullptr) return true;
-  for (const PendingChange& pending : pending_) {
-    if (range.Contains(pending.change.now->key)) return true;
-  }
-  const auto it = spill_->reader().Iterate(kLatest, nullptr, /*bulk=*/true);
-  it->Seek(range.begin);
-  return it->Valid() ? range.Contains(ToView(it->key())) : !it->status().ok();
+  return spill_ == nullptr || MergedScan(spill_->reader(), kLatest, range).Next().value_or(true);
 }
 
 }  // namespace keelson::storage

@@ -1,5 +1,8 @@
 #include "storage/mvcc/codec.h"
 
+#include <algorithm>
+#include <array>
+
 #include "base/bytes.h"
 #include "base/check.h"
 
@@ -24,14 +27,9 @@ bool TakeSigned(std::string_view* bytes, int64_t* value) {
   return true;
 }
 
-void AppendRevision(Revision revision, std::string* out) {
-  AppendSigned(revision.main, out);
-  AppendSigned(revision.sub, out);
-}
-
 bool TakeRevision(std::string_view* bytes, Revision* revision) {
   return TakeSigned(bytes, &revision->main) && TakeSigned(bytes, &revision->sub) &&
-         revision->main > 0 && revision->sub >= 0;
+         revision->main > 0 && revision->sub >= 0 && revision->sub <= UINT32_MAX;
 }
 
 bool TakeByte(std::string_view* bytes, uint8_t* value) {
@@ -41,27 +39,69 @@ bool TakeByte(std::string_view* bytes, uint8_t* value) {
   return true;
 }
 
-// mod, jumps, then for a pair its numbers and, to the end, its value.
-void AppendVersionBody(const Version& version, size_t jumps, std::string* out) {
-  AppendRevision(version.mod, out);
-  AppendVarint(jumps, out);
-  for (size_t i = 0; i < jumps; ++i) {
-    AppendRevision(version.jumps[i].stored_at, out);
-    AppendRevision(version.jumps[i].mod, out);
-    AppendVarint(version.jumps[i].depth, out);
+// Collects the numbers of a record on the stack, which is faster than appending each to a string.
+class Numbers {
+ public:
+  void Add(uint64_t value) {
+    char* at = end_;
+    for (; value >= 0x80; value >>= 7) *at++ = static_cast<char>(value | 0x80);
+    *at++ = static_cast<char>(value);
+    end_ = at;
   }
-  if (version.deleted()) return;
-  const KeyValue& kv = *version.kv;
-  AppendSigned(kv.create_revision, out);
-  AppendSigned(kv.version, out);
-  AppendSigned(kv.lease, out);
-  out->append(kv.value);
+  void Add(Revision revision) {
+    Add(revision.main);
+    Add(revision.sub);
+  }
+  // All of a version's body but the value. `pair` is null for a tombstone.
+  void AddBody(Revision mod, const Jumps& jumps, const KeyValueRef* pair) {
+    KEELSON_CHECK(jumps.size() <= kMaxJumps, "jumps are logarithmic in the chain's length");
+    Add(mod);
+    Add(jumps.size());
+    for (const Jump& jump : jumps) {
+      Add(jump.stored_at);
+      Add(jump.mod);
+      Add(jump.depth);
+    }
+    if (pair == nullptr) return;
+    for (const int64_t number : {pair->create_revision, pair->version, pair->lease}) Add(number);
+  }
+  std::string_view bytes() const { return {bytes_.data(), end_}; }
+
+ private:
+  std::array<char, 10 * (8 + 5 * kMaxJumps)> bytes_;
+  char* end_ = bytes_.data();
+};
+
+// The record is `front` and `back`, and ends with the value of `pair`.
+VersionPtr Allocate(const KeyValueRef& pair, int64_t sub, std::string_view front,
+                    std::string_view back) {
+  KEELSON_CHECK(sub <= UINT32_MAX, "a revision has at most 2^32 changes");
+  void* const memory =
+      ::operator new(sizeof(Version) + pair.key.size() + front.size() + back.size());
+  auto* const version = new (memory) Version;
+  char* const key = static_cast<char*>(memory) + sizeof(Version);
+  char* end = key;
+  for (const std::string_view part : {pair.key, front, back}) end += part.copy(end, part.size());
+  static_cast<KeyValueRef&>(*version) = pair;
+  version->key = {key, pair.key.size()};
+  version->value = {end - pair.value.size(), end};
+  version->sub = static_cast<uint32_t>(sub);
+  return VersionPtr(version);
 }
 
-bool TakeJumps(std::string_view* bytes, Jumps* jumps) {
+VersionPtr Encode(const KeyValueRef& pair, int64_t sub, bool deleted,
+                  const ChainPosition& position) {
+  Numbers numbers;
+  numbers.Add(deleted ? kDeleted : 0);
+  numbers.Add(position.depth);
+  numbers.AddBody({pair.mod_revision, sub}, position.jumps, deleted ? nullptr : &pair);
+  return Allocate(pair, sub, numbers.bytes(), pair.value);
+}
+
+bool TakeJumps(std::string_view* bytes, size_t max_jumps, Jumps* jumps) {
   uint64_t count = 0;
   if (!TakeVarint(bytes, &count) || count > kMaxJumps) return false;
-  jumps->resize(count);
+  jumps->resize(std::min<uint64_t>(count, max_jumps));
   for (Jump& jump : *jumps) {
     if (!TakeRevision(bytes, &jump.stored_at) || !TakeRevision(bytes, &jump.mod) ||
         !TakeVarint(bytes, &jump.depth)) {
@@ -81,29 +121,17 @@ bool TakePair(std::string_view bytes, KeyValueRef* pair) {
   return true;
 }
 
-bool TakeVersionBody(std::string_view bytes, bool deleted, bool with_value, std::string_view key,
-                     Version* version) {
-  if (!TakeRevision(&bytes, &version->mod) || !TakeJumps(&bytes, &version->jumps)) return false;
-  version->kv = nullptr;
-  if (deleted) return bytes.empty();
+// `front` has the flags and the depth of the record.
+VersionPtr DecodeBody(std::string_view key, std::string_view front, std::string_view body) {
+  std::string_view rest = body;
+  Revision mod;
+  Jumps jumps;
+  if (!TakeRevision(&rest, &mod) || !TakeJumps(&rest, kMaxJumps, &jumps)) return nullptr;
   KeyValueRef pair;
-  if (!TakePair(bytes, &pair)) return false;
-  auto kv = std::make_shared<KeyValue>();
-  kv->key = std::string(key);
-  if (with_value) kv->value = std::string(pair.value);
-  kv->create_revision = pair.create_revision;
-  kv->mod_revision = version->mod.main;
-  kv->version = pair.version;
-  kv->lease = pair.lease;
-  version->kv = std::move(kv);
-  return true;
-}
-
-bool DecodeLatest(std::string_view bytes, std::string_view key, bool with_value, Version* version) {
-  uint8_t flags = 0;
-  if (!TakeByte(&bytes, &flags) || (flags & ~kDeleted) != 0) return false;
-  if (!TakeVarint(&bytes, &version->depth) || version->depth == 0) return false;
-  return TakeVersionBody(bytes, (flags & kDeleted) != 0, with_value, key, version);
+  pair.key = key;
+  pair.mod_revision = mod.main;
+  if (front[0] == kDeleted ? !rest.empty() : !TakePair(rest, &pair)) return nullptr;
+  return Allocate(pair, mod.sub, front, body);
 }
 
 }  // namespace
@@ -147,19 +175,32 @@ std::string LeaseAttachmentKey(int64_t id, std::string_view key) {
   return result;
 }
 
-void EncodeVersion(const Version& version, std::string* out) {
-  KEELSON_CHECK(version.jumps.size() <= kMaxJumps, "jumps are logarithmic in the chain's length");
-  out->push_back(static_cast<char>(version.deleted() ? kDeleted : 0));
-  AppendVarint(version.depth, out);
-  AppendVersionBody(version, version.jumps.size(), out);
+VersionPtr MakeVersion(const KeyValueRef& pair, int64_t sub, const ChainPosition& position) {
+  return Encode(pair, sub, /*deleted=*/false, position);
 }
 
-bool DecodeVersion(std::string_view bytes, std::string_view key, Version* version) {
-  return DecodeLatest(bytes, key, true, version);
+VersionPtr MakeTombstone(std::string_view key, Revision mod, const ChainPosition& position) {
+  KeyValueRef pair;
+  pair.key = key;
+  pair.mod_revision = mod.main;
+  return Encode(pair, mod.sub, /*deleted=*/true, position);
 }
 
-bool DecodeVersionWithoutValue(std::string_view bytes, std::string_view key, Version* version) {
-  return DecodeLatest(bytes, key, false, version);
+VersionPtr DecodeVersion(std::string_view bytes, std::string_view key) {
+  std::string_view body = bytes;
+  uint8_t flags = 0;
+  uint64_t depth = 0;
+  if (!TakeByte(&body, &flags) || (flags & ~kDeleted) != 0) return nullptr;
+  if (!TakeVarint(&body, &depth) || depth == 0) return nullptr;
+  return DecodeBody(key, bytes.substr(0, bytes.size() - body.size()), body);
+}
+
+void ReadPosition(const Version& version, size_t max_jumps, ChainPosition* position) {
+  std::string_view bytes = version.record().substr(1);
+  Revision mod;
+  const bool is_sound = TakeVarint(&bytes, &position->depth) && TakeRevision(&bytes, &mod) &&
+                        TakeJumps(&bytes, max_jumps, &position->jumps);
+  KEELSON_CHECK(is_sound, "a version is checked when it is made");
 }
 
 bool DecodePair(std::string_view bytes, std::string_view key, KeyValueRef* pair) {
@@ -169,7 +210,7 @@ bool DecodePair(std::string_view bytes, std::string_view key, KeyValueRef* pair)
   Jumps jumps;
   if (!TakeByte(&bytes, &flags) || flags != 0) return false;
   if (!TakeVarint(&bytes, &depth) || depth == 0) return false;
-  if (!TakeRevision(&bytes, &mod) || !TakeJumps(&bytes, &jumps)) return false;
+  if (!TakeRevision(&bytes, &mod) || !TakeJumps(&bytes, kMaxJumps, &jumps)) return false;
   pair->key = key;
   pair->mod_revision = mod.main;
   return TakePair(bytes, pair);
@@ -189,21 +230,25 @@ bool IsDeletedBy(std::string_view bytes, int64_t revision) {
          head.mod.main <= revision;
 }
 
-void EncodeUndo(bool change_deleted, uint64_t bytes_before, std::string_view key,
-                const Version* previous, std::string* out, const Stamp* stamp) {
-  uint8_t flags = change_deleted ? kChangeDeleted : 0;
-  if (stamp != nullptr) flags |= kStamped;
+void EncodeUndo(const UndoHead& head, const Version* previous, std::string* out) {
+  uint8_t flags = head.change_deleted ? kChangeDeleted : 0;
+  if (head.time_ms != 0) flags |= kStamped;
   if (previous != nullptr) flags |= kHasPrevious | (previous->deleted() ? kDeleted : 0);
   out->push_back(static_cast<char>(flags));
-  AppendVarint(bytes_before, out);
-  AppendVarint(key.size(), out);
-  out->append(key);
-  if (stamp != nullptr) {
-    AppendSigned(stamp->time_ms, out);
-    AppendVarint(stamp->author.size(), out);
-    out->append(stamp->author);
+  AppendVarint(head.bytes_before, out);
+  AppendVarint(head.key.size(), out);
+  out->append(head.key);
+  if (head.time_ms != 0) {
+    AppendSigned(head.time_ms, out);
+    AppendVarint(head.author.size(), out);
+    out->append(head.author);
   }
-  if (previous != nullptr) AppendVersionBody(*previous, previous->jumps.empty() ? 0 : 1, out);
+  if (previous == nullptr) return;
+  ChainPosition position;
+  ReadPosition(*previous, 1, &position);
+  Numbers numbers;
+  numbers.AddBody(previous->mod(), position.jumps, previous->deleted() ? nullptr : previous);
+  out->append(numbers.bytes()).append(previous->value);
 }
 
 namespace {
@@ -235,17 +280,14 @@ bool DecodeUndoHead(std::string_view bytes, UndoHead* head) {
   return TakeUndoHead(&bytes, head, &flags);
 }
 
-bool DecodeUndo(std::string_view bytes, UndoRecord* record) {
+bool DecodeUndo(std::string_view bytes, UndoHead* head, VersionPtr* previous) {
   uint8_t flags = 0;
-  UndoHead head;
-  if (!TakeUndoHead(&bytes, &head, &flags)) return false;
-  record->change_deleted = head.change_deleted;
-  record->bytes_before = head.bytes_before;
-  record->key = head.key;
-  record->previous.reset();
+  if (!TakeUndoHead(&bytes, head, &flags)) return false;
+  *previous = nullptr;
   if ((flags & kHasPrevious) == 0) return bytes.empty();
-  return TakeVersionBody(bytes, (flags & kDeleted) != 0, true, head.key,
-                         &record->previous.emplace());
+  const char flags_and_depth[] = {static_cast<char>(flags & kDeleted), 1};
+  *previous = DecodeBody(head->key, {flags_and_depth, 2}, bytes);
+  return *previous != nullptr;
 }
 
 bool EncodeUndoWithoutPrevious(std::string_view undo, int64_t main, std::string* out) {
@@ -255,9 +297,7 @@ bool EncodeUndoWithoutPrevious(std::string_view undo, int64_t main, std::string*
   Revision mod;
   if (!TakeUndoHead(&body, &head, &flags) || (flags & kHasPrevious) == 0) return false;
   if (!TakeRevision(&body, &mod) || mod.main >= main) return false;
-  const Stamp stamp{head.time_ms, std::string(head.author)};
-  EncodeUndo(head.change_deleted, head.bytes_before, head.key, nullptr, out,
-             stamp.time_ms != 0 ? &stamp : nullptr);
+  EncodeUndo(head, nullptr, out);
   return true;
 }
 

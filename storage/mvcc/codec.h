@@ -38,10 +38,13 @@ inline constexpr std::string_view kCountBucketPrefix = "k";  // + first key of t
 inline constexpr std::string_view kBlobPrefix = "b";         // + name
 
 // --- values ------------------------------------------------------------------------------------
-// The value in latest.
-void EncodeVersion(const Version& version, std::string* out);
-// `key` becomes part of the decoded pair.
-bool DecodeVersion(std::string_view bytes, std::string_view key, Version* version);
+// The value in latest is Version::record. `pair` was written as change `sub` of its revision.
+VersionPtr MakeVersion(const KeyValueRef& pair, int64_t sub, const ChainPosition& position);
+VersionPtr MakeTombstone(std::string_view key, Revision mod, const ChainPosition& position);
+// Returns null for other bytes.
+VersionPtr DecodeVersion(std::string_view bytes, std::string_view key);
+// Reads the depth and the first `max_jumps` jumps.
+void ReadPosition(const Version& version, size_t max_jumps, ChainPosition* position);
 // Only what a scan needs to tell whether the record counts, without copying the value.
 struct VersionHead {
   Revision mod;
@@ -52,34 +55,25 @@ bool DecodeVersionHead(std::string_view bytes, VersionHead* head);
 bool IsDeletedBy(std::string_view bytes, int64_t revision);
 // The pair of a record that is no tombstone, without copying anything.
 bool DecodePair(std::string_view bytes, std::string_view key, KeyValueRef* pair);
-// Like DecodeVersion, but the value stays empty.
-bool DecodeVersionWithoutValue(std::string_view bytes, std::string_view key, Version* version);
 
-// The value in undo: what the change at this revision replaced.
-struct UndoRecord {
-  bool change_deleted = false;      // the change was a delete
-  uint64_t bytes_before = 0;        // logical bytes of all undo records before this one, ever
-  std::string_view key;             // into the decoded bytes
-  std::optional<Version> previous;  // nullopt: the key did not exist; depth is not kept
+// The value in undo: a head, and the version that the change has replaced.
+struct UndoHead {
+  bool change_deleted = false;  // the change was a delete
+  bool previous_live = false;   // a pair was replaced
+  uint64_t bytes_before = 0;    // logical bytes of all undo records before this one, ever
+  std::string_view key = {};    // into the decoded bytes
+  int64_t time_ms = 0;          // 0: the record has no stamp.
+  std::string_view author = {};
 };
-void EncodeUndo(bool change_deleted, uint64_t bytes_before, std::string_view key,
-                const Version* previous, std::string* out, const Stamp* stamp = nullptr);
-bool DecodeUndo(std::string_view bytes, UndoRecord* record);
+// `previous` is null if the key had no record. Of its position, only the first jump is kept.
+void EncodeUndo(const UndoHead& head, const Version* previous, std::string* out);
+bool DecodeUndo(std::string_view bytes, UndoHead* head, VersionPtr* previous);
+bool DecodeUndoHead(std::string_view bytes, UndoHead* head);
 // The same record without the version that it replaced, for a compaction at revision `main`. False
 // where there is none, or where it is of that revision itself and so the value of another change.
 bool EncodeUndoWithoutPrevious(std::string_view undo, int64_t main, std::string* out);
-// Only flags, bytes_before and key; `previous_live` tells whether a pair was replaced.
-struct UndoHead {
-  bool change_deleted = false;
-  bool previous_live = false;
-  uint64_t bytes_before = 0;
-  std::string_view key;
-  int64_t time_ms = 0;  // 0: the record has no stamp.
-  std::string_view author;
-};
-bool DecodeUndoHead(std::string_view bytes, UndoHead* head);
 
-// The store's own state; written with every commit.
+// The store's own state; written with every flush.
 struct StoreState {
   raft::EntryId applied;
   int64_t revision = 1;

@@ -6,7 +6,6 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/try.h"
-#include "rocksdb/write_batch.h"
 #include "storage/mvcc/codec.h"
 #include "storage/mvcc/live_scan.h"
 
@@ -28,22 +27,13 @@ std::string Pair(uint64_t a, uint64_t b) {
 
 // Calls visit(key, deleted) for each record of `range` until it returns false.
 template <typename Visit>
-absl::Status ScanHeads(const RocksDb& db, rocksdb::ReadOptions read, const KeyRange& range,
-                       Visit visit) {
-  rocksdb::Slice end;
-  if (range.end) {
-    end = ToSlice(*range.end);
-    read.iterate_upper_bound = &end;
-  }
-  std::unique_ptr<rocksdb::Iterator> it(db.db().NewIterator(read, db.family(kLatest)));
-  for (it->Seek(ToSlice(range.begin)); it->Valid(); it->Next()) {
+absl::Status ScanHeads(const RecordReader& reader, const KeyRange& range, Visit visit) {
+  const auto show = [&](std::string_view key, std::string_view record) -> absl::StatusOr<bool> {
     VersionHead head;
-    if (!DecodeVersionHead(ToView(it->value()), &head)) {
-      return absl::DataLossError(db.Describe("a record in latest is damaged"));
-    }
-    if (!visit(ToView(it->key()), head.deleted)) break;
-  }
-  return db.CheckRead(it->status(), "scan");
+    if (!DecodeVersionHead(record, &head)) return reader.Damaged("a record in latest is damaged");
+    return visit(key, head.deleted);
+  };
+  return MergedScan(reader, kLatest, range).Visit(show).status();
 }
 
 }  // namespace
@@ -77,20 +67,19 @@ std::optional<std::string> CountTable::EndOfEmptyBuckets(std::string_view key) c
   return (*begins)[next];
 }
 
-absl::StatusOr<int64_t> CountKeys(const RocksDb& db, const rocksdb::ReadOptions& read,
-                                  const CountTable& table, int64_t revision,
-                                  const KeyRange& range) {
+absl::StatusOr<int64_t> CountKeys(const RecordReader& reader, const CountTable& table,
+                                  int64_t revision, const KeyRange& range) {
   const CountTable::Plan plan = table.PlanCount(range);
   int64_t count = plan.known;
   for (const KeyRange& part : plan.to_read) {
-    LiveScan scan({&db, read.snapshot, kLatest, revision, [&table] { return &table; }}, part);
+    LiveScan scan({reader, kLatest, revision, [&table] { return &table; }}, part);
     for (;;) {
       KEELSON_TRY_VALUE(found, scan.Step());
       if (found == LiveScan::Found::kEnd) break;
       if (found == LiveScan::Found::kNothing) continue;
       VersionHead head;
       if (!DecodeVersionHead(scan.value(), &head)) {
-        return absl::DataLossError(db.Describe("a record in latest is damaged"));
+        return reader.Damaged("a record in latest is damaged");
       }
       count += head.deleted ? 0 : 1;
     }
@@ -120,51 +109,51 @@ std::vector<std::string>& CountIndex::MutableBegins() {
   return *begins_;
 }
 
-absl::Status CountIndex::Load(const RocksDb& db, uint64_t applied_index, int64_t revision) {
+absl::Status CountIndex::Load(const RecordReader& reader, uint64_t applied_index,
+                              int64_t revision) {
   Clear();
-  auto header = db.Get({}, kMeta, kCountHeaderKey);
+  auto header = reader.Get(kMeta, kCountHeaderKey);
   if (!header.ok()) return header.status();
   uint64_t saved_at = 0, saved_buckets = 0;
   std::string_view bytes;
   if (*header) bytes = **header;
   const bool known = *header && TakeVarint(&bytes, &saved_at) && TakeVarint(&bytes, &saved_buckets);
   if (!known && applied_index == 0) return absl::OkStatus();
-  absl::Status status = LoadBuckets(db, revision);
+  absl::Status status = LoadBuckets(reader, revision);
   if (!status.ok()) return status;
   const bool complete = buckets_.size() == saved_buckets && begins_->front().empty();
   if (known && saved_at == applied_index && complete) return absl::OkStatus();
-  return Rebuild(db);
+  return Rebuild(reader);
 }
 
-absl::Status CountIndex::LoadBuckets(const RocksDb& db, int64_t revision) {
+absl::Status CountIndex::LoadBuckets(const RecordReader& reader, int64_t revision) {
   std::vector<std::string>& begins = MutableBegins();
   begins.clear();
   buckets_.clear();
-  std::unique_ptr<rocksdb::Iterator> it(db.db().NewIterator({}, db.family(kMeta)));
-  for (it->Seek(ToSlice(kCountBucketPrefix)); it->Valid(); it->Next()) {
-    std::string_view key = ToView(it->key());
-    if (key.substr(0, kCountBucketPrefix.size()) != kCountBucketPrefix) break;
-    std::string_view value = ToView(it->value());
+  for (MergedScan scan(reader, kMeta, KeyRange::Prefix(kCountBucketPrefix));;) {
+    KEELSON_TRY_VALUE(has_record, scan.Next());
+    if (!has_record) break;
+    std::string_view value = scan.value();
     uint64_t count = 0;
     if (!TakeVarint(&value, &count) || !value.empty()) {
-      return absl::DataLossError(db.Describe("a count record is damaged"));
+      return reader.Damaged("a count record is damaged");
     }
-    begins.emplace_back(key.substr(kCountBucketPrefix.size()));
+    begins.emplace_back(scan.key().substr(kCountBucketPrefix.size()));
     // There may be tombstones of up to now.
     buckets_.push_back({static_cast<int64_t>(count), 0, revision, false});
     total_ += static_cast<int64_t>(count);
   }
   if (begins.empty()) Clear();
-  return db.CheckRead(it->status(), "read counts");
+  return absl::OkStatus();
 }
 
-absl::Status CountIndex::Rebuild(const RocksDb& db) {
+absl::Status CountIndex::Rebuild(const RecordReader& reader) {
   for (const std::string& begin : *begins_) vanished_.insert(begin);
   const std::set<std::string> old = std::move(vanished_);
   Clear();
   vanished_ = old;
   ++rebuilds_;
-  return ScanHeads(db, {}, KeyRange::All(), [&](std::string_view key, bool deleted) {
+  return ScanHeads(reader, KeyRange::All(), [&](std::string_view key, bool deleted) {
     Bucket* last = &buckets_.back();
     if (last->keys + last->tombstones >= bucket_keys_ / 2) {
       begins_->emplace_back(key);
@@ -176,12 +165,10 @@ absl::Status CountIndex::Rebuild(const RocksDb& db) {
   });
 }
 
-void CountIndex::Save(const RocksDb& db, uint64_t applied_index, int64_t droppable_below,
-                      rocksdb::WriteBatch* batch) {
+void CountIndex::Save(uint64_t applied_index, int64_t droppable_below, Sink meta) {
   JoinSmall(droppable_below);
-  rocksdb::ColumnFamilyHandle* meta = db.family(kMeta);
   for (const std::string& begin : vanished_) {
-    batch->Delete(meta, std::string(kCountBucketPrefix).append(begin));
+    meta(std::string(kCountBucketPrefix).append(begin), std::nullopt);
   }
   vanished_.clear();
   for (size_t i = 0; i < buckets_.size(); ++i) {
@@ -190,10 +177,10 @@ void CountIndex::Save(const RocksDb& db, uint64_t applied_index, int64_t droppab
     if (!bucket.dirty) continue;
     std::string value;
     AppendVarint(static_cast<uint64_t>(bucket.keys), &value);
-    batch->Put(meta, std::string(kCountBucketPrefix).append((*begins_)[i]), value);
+    meta(std::string(kCountBucketPrefix).append((*begins_)[i]), value);
     bucket.dirty = false;
   }
-  batch->Put(meta, ToSlice(kCountHeaderKey), Pair(applied_index, buckets_.size()));
+  meta(kCountHeaderKey, Pair(applied_index, buckets_.size()));
 }
 
 void CountIndex::Add(std::string_view key, int delta, int64_t revision) {
@@ -268,7 +255,7 @@ void CountIndex::SplitAt(std::string_view key) {
   buckets_.insert(buckets_.begin() + after, right);
 }
 
-absl::Status CountIndex::Balance(const RocksDb& db, int64_t max_keys) {
+absl::Status CountIndex::Balance(const RecordReader& reader, int64_t max_keys) {
   if (split_ == nullptr) return absl::OkStatus();
   const size_t at = BucketOf(split_->begin);
   KeyRange rest = KeyRange::From(split_->cursor);
@@ -276,7 +263,7 @@ absl::Status CountIndex::Balance(const RocksDb& db, int64_t max_keys) {
   int64_t read = 0;
   bool enough = false;
   std::string stopped_at;
-  absl::Status status = ScanHeads(db, {}, rest, [&](std::string_view key, bool deleted) {
+  absl::Status status = ScanHeads(reader, rest, [&](std::string_view key, bool deleted) {
     enough = split_->records >= split_->wanted && key > split_->begin;
     if (enough || read == max_keys) {
       stopped_at = std::string(key);

@@ -10,7 +10,7 @@
 //   | "" : 1800    | "m" : 2010     | "z" : 3 ... to infinity
 //   +--------------+----------------+-----------------------+
 //
-// The index is written to meta just before the memtables are switched for a flush, so a flushed
+// The index is written to meta just before the buffer is frozen for a flush, so a flushed
 // state always holds the counts that belong to it.
 #pragma once
 
@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "storage/mvcc/rocks_db.h"
+#include "storage/mvcc/record_reader.h"
 #include "storage/mvcc/types.h"
 
 namespace keelson::storage {
@@ -43,9 +43,9 @@ struct CountTable {
   std::optional<std::string> EndOfEmptyBuckets(std::string_view key) const;
 };
 
-// Counts the existing keys of `range`. `read` and `table` belong to the state at `revision`.
-absl::StatusOr<int64_t> CountKeys(const RocksDb& db, const rocksdb::ReadOptions& read,
-                                  const CountTable& table, int64_t revision, const KeyRange& range);
+// Counts the existing keys of `range`. `reader` and `table` belong to the state at `revision`.
+absl::StatusOr<int64_t> CountKeys(const RecordReader& reader, const CountTable& table,
+                                  int64_t revision, const KeyRange& range);
 
 // Loop thread only.
 class CountIndex {
@@ -54,17 +54,17 @@ class CountIndex {
 
   // Reads what Save wrote for the state at `applied_index` and `revision`. Where it does not belong
   // to that state, counts all keys anew and notes it in rebuilds().
-  absl::Status Load(const RocksDb& db, uint64_t applied_index, int64_t revision);
-  // Adds what changed since the last Save to `batch`. Joins small buckets whose tombstones are at
-  // or below `droppable_below`.
-  void Save(const RocksDb& db, uint64_t applied_index, int64_t droppable_below,
-            rocksdb::WriteBatch* batch);
+  absl::Status Load(const RecordReader& reader, uint64_t applied_index, int64_t revision);
+  // Gives `meta` the records that changed since the last Save, without a value those that are gone.
+  // Joins small buckets whose tombstones are at or below `droppable_below`.
+  using Sink = absl::FunctionRef<void(std::string_view key, std::optional<std::string> value)>;
+  void Save(uint64_t applied_index, int64_t droppable_below, Sink meta);
 
   // At `revision` one key came into being (1) or ceased to exist (-1).
   void Add(std::string_view key, int delta, int64_t revision);
-  // Goes on with a split, reading at most `max_keys` keys. REQUIRES: the database holds exactly
+  // Goes on with a split, reading at most `max_keys` keys. REQUIRES: `reader` shows exactly
   // the keys that were added.
-  absl::Status Balance(const RocksDb& db, int64_t max_keys);
+  absl::Status Balance(const RecordReader& reader, int64_t max_keys);
 
   int64_t total() const { return total_; }
   size_t buckets() const { return buckets_.size(); }
@@ -91,8 +91,8 @@ class CountIndex {
   void SplitAt(std::string_view key);
   void JoinSmall(int64_t droppable_below);
   void Clear();
-  absl::Status LoadBuckets(const RocksDb& db, int64_t revision);
-  absl::Status Rebuild(const RocksDb& db);
+  absl::Status LoadBuckets(const RecordReader& reader, int64_t revision);
+  absl::Status Rebuild(const RecordReader& reader);
   std::vector<std::string>& MutableBegins();
 
   const int64_t bucket_keys_;

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/try.h"
 #include "storage/mvcc/slice_meter.h"
 #include "storage/mvcc/view_state.h"
 
@@ -21,8 +22,7 @@ class Hash : public SlicedResult<HashResult> {
         reader_(view_->reader()),
         revision_(revision),
         pairs_(MakeRangeCursor(view_, KeyRange::All(), revision, false)),
-        next_(UndoKey({std::max<int64_t>(view_->compact_revision(), 0) + 1, 0})),
-        end_(UndoKey({revision + 1, 0})) {}
+        next_{std::max<int64_t>(view_->compact_revision(), 0) + 1, 0} {}
 
   absl::StatusOr<std::optional<HashResult>> Step(const SliceBudget& budget) override {
     if (!pairs_->done()) {
@@ -31,19 +31,14 @@ class Hash : public SlicedResult<HashResult> {
       return std::nullopt;
     }
     SliceMeter meter(budget, view_->options());
-    const rocksdb::Slice end = ToSlice(end_);
-    auto it = reader_.Iterate(kUndo, &end, true);
-    for (it->Seek(ToSlice(next_)); it->Valid(); it->Next()) {
-      if (meter.UsedUp()) {
-        next_.assign(it->key().data(), it->key().size());
-        return std::nullopt;
-      }
-      absl::Status status = AddChange(ToView(it->key()), ToView(it->value()));
-      if (!status.ok()) return status;
-      meter.Spend(it->value().size());
-    }
-    absl::Status status = reader_.db().CheckRead(it->status(), "hash");
-    if (!status.ok()) return status;
+    const auto add = [&](const HistoryRecord& record) -> absl::StatusOr<bool> {
+      if (meter.UsedUp()) return false;
+      KEELSON_TRY(AddChange(record));
+      meter.Spend(record.bytes());
+      return true;
+    };
+    KEELSON_TRY_VALUE(has_ended, reader_.VisitHistory(&next_, revision_, add));
+    if (!has_ended) return std::nullopt;
     return HashResult{crc_, view_->compact_revision(), revision_};
   }
 
@@ -60,24 +55,22 @@ class Hash : public SlicedResult<HashResult> {
     crc_ = Crc32c(kv.value, Crc32c(buffer_, crc_));
   }
 
-  absl::Status AddChange(std::string_view undo_key, std::string_view bytes) {
-    UndoRecord record;
-    if (!DecodeUndo(bytes, &record)) return reader_.Damaged("a history record is damaged");
-    buffer_.assign(undo_key);
-    buffer_.push_back(record.change_deleted ? 'd' : 'p');
-    AppendVarint(record.key.size(), &buffer_);
-    buffer_.append(record.key);
+  absl::Status AddChange(const HistoryRecord& record) {
+    KEELSON_TRY_VALUE(replaced, reader_.ReplacedBy(record));
+    buffer_ = UndoKey(record.revision);
+    buffer_.push_back(record.head.change_deleted ? 'd' : 'p');
+    AppendVarint(record.head.key.size(), &buffer_);
+    buffer_.append(record.head.key);
     crc_ = Crc32c(buffer_, crc_);
-    if (record.previous && !record.previous->deleted()) Add(KeyValueRef(*record.previous->kv));
+    if (IsLive(replaced)) Add(*replaced);
     return absl::OkStatus();
   }
 
   const ViewStatePtr view_;
-  RecordReader reader_;
+  const RecordReader& reader_;
   const int64_t revision_;
   const std::unique_ptr<RangeCursor> pairs_;
-  std::string next_;
-  const std::string end_;
+  Revision next_;
   std::string buffer_;
   uint32_t crc_ = 0;
 };

@@ -2,7 +2,8 @@
 //
 // "undo" holds one record per change, in revision order, with what the change replaced. What it
 // wrote is what the next change of the same key replaced: where that one is read in the same
-// stretch nothing else is needed; else the version is looked up through the key's chain.
+// stretch nothing else is needed; else the version is looked up through the key's chain. A change
+// that is not flushed yet has both versions.
 //
 //        Scan                       Resolve                    Emit
 //   undo -----> pending (complete? ) -----> each has `now` ------> out, whole revisions
@@ -12,6 +13,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/check.h"
 #include "base/try.h"
+#include "base/view.h"
 #include "storage/mvcc/slice_meter.h"
 #include "storage/mvcc/view_state.h"
 
@@ -24,7 +26,6 @@ class HistoryCursorImpl : public HistoryCursor {
       : view_(std::move(view)),
         reader_(view_->reader()),
         wanted_(std::move(wanted)),
-        end_key_(UndoKey({view_->revision() + 1, 0})),
         next_{from, 0},
         reached_(from - 1) {
     if (from > view_->revision()) scanned_all_ = true;
@@ -66,52 +67,41 @@ class HistoryCursorImpl : public HistoryCursor {
   // revision has been, that is once next_.main lies above it.
   absl::Status Scan(SliceMeter* meter) {
     if (scanned_all_) return absl::OkStatus();
-    const rocksdb::Slice end = ToSlice(end_key_);
-    const std::string start = UndoKey(next_);
-    auto it = reader_.Iterate(kUndo, &end, true);
-    for (it->Seek(ToSlice(start)); it->Valid(); it->Next()) {
-      Revision rev;
-      if (!DecodeUndoKey(ToView(it->key()), &rev)) return Damaged();
-      if (meter->UsedUp()) {
-        next_ = rev;
-        return absl::OkStatus();
-      }
-      absl::Status status = Take(rev, ToView(it->value()));
-      if (!status.ok()) return status;
-      meter->Spend(it->value().size());
-    }
-    scanned_all_ = true;
-    next_ = {view_->revision() + 1, 0};
-    return reader_.db().CheckRead(it->status(), "history");
+    const auto take = [&](const HistoryRecord& record) -> absl::StatusOr<bool> {
+      if (meter->UsedUp()) return false;
+      const bool is_wanted = !wanted_ || wanted_(record.head.key);
+      if (is_wanted) KEELSON_TRY(Take(record));
+      const bool has_now = is_wanted && record.buffered != nullptr;
+      meter->Spend(record.bytes() + (has_now ? record.buffered->now->value.size() : 0));
+      return true;
+    };
+    KEELSON_TRY_VALUE(has_ended, reader_.VisitHistory(&next_, view_->revision(), take));
+    scanned_all_ = has_ended;
+    return absl::OkStatus();
   }
 
-  absl::Status Take(Revision rev, std::string_view bytes) {
-    UndoHead head;
-    if (!DecodeUndoHead(bytes, &head)) return Damaged();
-    if (wanted_ && !wanted_(head.key)) return absl::OkStatus();
-    UndoRecord record;
-    if (!DecodeUndo(bytes, &record)) return Damaged();
-    const std::string key(head.key);
-    if (auto open = unresolved_.find(key); open != unresolved_.end()) {
+  absl::Status Take(const HistoryRecord& record) {
+    const std::string_view key = record.head.key;
+    KEELSON_TRY_VALUE(replaced, reader_.ReplacedBy(record));
+    if (auto open = unresolved_.find(ToAbsl(key)); open != unresolved_.end()) {
       Change& earlier = pending_[open->second - first_number_];
-      if (!record.previous || record.previous->mod != earlier.rev) return Damaged();
-      earlier.now = record.previous->kv;
+      if (!IsLive(replaced) || replaced->mod() != earlier.rev) return Damaged();
+      earlier.now = Shown(replaced);
       unresolved_.erase(open);
     }
     Change change;
-    change.rev = rev;
-    change.deleted = record.change_deleted;
-    if (with_previous_ && record.previous && rev.main > view_->compact_revision())
-      change.prev = record.previous->kv;
-    if (change.deleted) {
-      auto now = std::make_shared<KeyValue>();
-      now->key = std::string(record.key);
-      now->mod_revision = rev.main;
-      change.now = std::move(now);
+    change.rev = record.revision;
+    change.deleted = record.head.change_deleted;
+    if (with_previous_ && change.rev.main > view_->compact_revision())
+      change.prev = PairOf(std::move(replaced));
+    if (record.buffered != nullptr) {
+      change.now = Shown(record.buffered->now);
+    } else if (change.deleted) {
+      change.now = Shown(MakeTombstone(key, change.rev, {}));
     } else {
-      unresolved_[key] = first_number_ + pending_.size();
+      unresolved_[ToAbsl(key)] = first_number_ + pending_.size();
     }
-    keys_.push_back(change.deleted ? std::string() : key);
+    keys_.emplace_back(change.now == nullptr ? key : "");
     pending_.push_back(std::move(change));
     return absl::OkStatus();
   }
@@ -142,12 +132,12 @@ class HistoryCursorImpl : public HistoryCursor {
     Change& change = pending_[at];
     const std::string& key = keys_[at];
     absl::StatusOr<VersionPtr> version = reader_.ReadLatest(key);
-    if (version.ok()) version = FindVersion(reader_, key, *std::move(version), change.rev);
+    if (version.ok()) version = FindVersion(reader_, *std::move(version), change.rev);
     if (!version.ok()) return version.status();
-    if (*version == nullptr || (*version)->mod != change.rev || (*version)->deleted()) {
+    if (*version == nullptr || (*version)->mod() != change.rev || (*version)->deleted()) {
       return Damaged();
     }
-    change.now = (*version)->kv;
+    change.now = Shown(*std::move(version));
     unresolved_.erase(key);
     return absl::OkStatus();
   }
@@ -155,15 +145,14 @@ class HistoryCursorImpl : public HistoryCursor {
   absl::Status Damaged() const { return reader_.Damaged("a history record is damaged"); }
 
   const ViewStatePtr view_;
-  RecordReader reader_;
+  const RecordReader& reader_;
   const ReadView::KeyFilter wanted_;
-  const std::string end_key_;
   Revision next_;
   int64_t reached_;
   bool scanned_all_ = false;
   bool with_previous_ = true;
   std::deque<Change> pending_;
-  std::deque<std::string> keys_;  // of pending_, empty for deletes
+  std::deque<std::string> keys_;  // of pending_, for those that lack `now`
   uint64_t first_number_ = 0;     // of pending_.front(), counted from the cursor's start
   size_t resolved_ = 0;           // of the first revision in pending_
   absl::flat_hash_map<std::string, uint64_t> unresolved_;  // key -> number in pending_
@@ -175,40 +164,31 @@ class CountByHistory : public SlicedResult<int64_t> {
       : view_(std::move(view)),
         reader_(view_->reader()),
         range_(std::move(range)),
-        next_(UndoKey({revision + 1, 0})),
-        end_(UndoKey({view_->revision() + 1, 0})),
+        next_{revision + 1, 0},
         count_(count_now) {}
 
   absl::StatusOr<std::optional<int64_t>> Step(const SliceBudget& budget) override {
     SliceMeter meter(budget, view_->options());
-    const rocksdb::Slice end = ToSlice(end_);
-    auto it = reader_.Iterate(kUndo, &end, true);
-    for (it->Seek(ToSlice(next_)); it->Valid(); it->Next()) {
-      if (meter.UsedUp()) {
-        next_.assign(it->key().data(), it->key().size());
-        return std::nullopt;
-      }
-      UndoHead head;
-      if (!DecodeUndoHead(ToView(it->value()), &head)) {
-        return reader_.Damaged("a history record is damaged");
-      }
+    const auto count = [&](const HistoryRecord& record) {
+      if (meter.UsedUp()) return false;
+      const UndoHead& head = record.head;
       if (range_.Contains(head.key)) {
         count_ += (head.previous_live ? 1 : 0) - (head.change_deleted ? 0 : 1);
       }
       meter.Spend(head.key.size());
-    }
-    absl::Status status = reader_.db().CheckRead(it->status(), "history");
-    if (!status.ok()) return status;
+      return true;
+    };
+    KEELSON_TRY_VALUE(has_ended, reader_.VisitHistory(&next_, view_->revision(), count));
+    if (!has_ended) return std::nullopt;
     KEELSON_CHECK(count_ >= 0, "counting back ends at a count");
     return count_;
   }
 
  private:
   const ViewStatePtr view_;
-  RecordReader reader_;
+  const RecordReader& reader_;
   const KeyRange range_;
-  std::string next_;
-  const std::string end_;
+  Revision next_;
   int64_t count_;
 };
 

@@ -9,7 +9,7 @@
 #include "rocksdb/utilities/checkpoint.h"
 #include "storage/mvcc/checkpoint_mend.h"
 #include "storage/mvcc/codec.h"
-#include "storage/mvcc/mutants.h"
+#include "storage/mvcc/flush.h"
 #include "storage/mvcc/rocks_fs.h"
 
 namespace keelson::storage {
@@ -17,32 +17,14 @@ namespace {
 
 class FlushJob : public BackgroundJob {
  public:
-  FlushJob(std::shared_ptr<RocksDb> db, uint64_t applied_index, std::shared_ptr<const void> garbage)
-      : db_(std::move(db)), applied_index_(applied_index), garbage_(std::move(garbage)) {}
+  FlushJob(std::shared_ptr<WriteBuffer> buffer, int64_t bound)
+      : buffer_(std::move(buffer)), bound_(bound) {}
   const char* name() const override { return "flush"; }
-
-  absl::Status Run() override {
-    garbage_ = nullptr;
-    db_->env().RunFlushes();
-    auto bytes = db_->GetFlushed(kMeta, kStateKey);
-    if (!bytes.ok()) return bytes.status();
-    StoreState state;
-    uint32_t format = 0;
-    const bool known = *bytes && DecodeState(**bytes, &state, &format);
-    if (known && state.applied.index.value() >= applied_index_) return absl::OkStatus();
-    // RocksDB keeps the reason to itself until the next write; a write of nothing asks for it.
-    rocksdb::WriteOptions write;
-    write.disableWAL = true;
-    rocksdb::WriteBatch nothing;
-    absl::Status reason = FromRocks(db_->db().Write(write, &nothing), db_->Describe("flush"));
-    if (!reason.ok()) return reason;
-    return absl::DataLossError(db_->Describe("flush ended without the state it was to write"));
-  }
+  absl::Status Run() override { return FlushFrozen(*buffer_, bound_); }
 
  private:
-  const std::shared_ptr<RocksDb> db_;
-  const uint64_t applied_index_;
-  std::shared_ptr<const void> garbage_;
+  const std::shared_ptr<WriteBuffer> buffer_;
+  const int64_t bound_;
 };
 
 // About what a compaction of `file`, which is in level `from`, reads on its way to the last level.
@@ -64,7 +46,9 @@ uint64_t BytesBelow(const rocksdb::ColumnFamilyMetaData& files,
 
 class DropHistoryJob : public BackgroundJob {
  public:
-  DropHistoryJob(std::shared_ptr<RocksDb> db, int64_t bound) : db_(std::move(db)), bound_(bound) {}
+  DropHistoryJob(std::shared_ptr<RocksDb> db, int64_t bound,
+                 std::shared_ptr<const std::atomic<uint64_t>> unflushed_bytes)
+      : db_(std::move(db)), bound_(bound), unflushed_bytes_(std::move(unflushed_bytes)) {}
   const char* name() const override { return "drop history"; }
 
   absl::Status Run() override {
@@ -103,15 +87,7 @@ class DropHistoryJob : public BackgroundJob {
   }
 
   // A flush waits for this job to end. What is left then goes with the next drop.
-  bool FlushWaits() const {
-    uint64_t unflushed = 0;
-    for (rocksdb::ColumnFamilyHandle* family : db_->families()) {
-      uint64_t bytes = 0;
-      db_->db().GetIntProperty(family, rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
-      unflushed += bytes;
-    }
-    return unflushed > db_->options().much_unflushed_bytes;
-  }
+  bool FlushWaits() const { return *unflushed_bytes_ > db_->options().much_unflushed_bytes; }
 
   // Files worth rewriting: a quarter of the records at least are tombstones, the oldest covered.
   static constexpr uint64_t kTombstoneShare = 4;
@@ -169,6 +145,7 @@ class DropHistoryJob : public BackgroundJob {
 
   const std::shared_ptr<RocksDb> db_;
   const int64_t bound_;
+  const std::shared_ptr<const std::atomic<uint64_t>> unflushed_bytes_;
 };
 
 class CompactionJob : public BackgroundJob {
@@ -207,13 +184,14 @@ class CheckpointJob : public BackgroundJob {
 
 }  // namespace
 
-std::unique_ptr<BackgroundJob> MakeFlushJob(std::shared_ptr<RocksDb> db, uint64_t applied_index,
-                                            std::shared_ptr<const void> garbage) {
-  return std::make_unique<FlushJob>(std::move(db), applied_index, std::move(garbage));
+std::unique_ptr<BackgroundJob> MakeFlushJob(std::shared_ptr<WriteBuffer> buffer, int64_t bound) {
+  return std::make_unique<FlushJob>(std::move(buffer), bound);
 }
 
-std::unique_ptr<BackgroundJob> MakeDropHistoryJob(std::shared_ptr<RocksDb> db, int64_t bound) {
-  return std::make_unique<DropHistoryJob>(std::move(db), bound);
+std::unique_ptr<BackgroundJob> MakeDropHistoryJob(
+    std::shared_ptr<RocksDb> db, int64_t bound,
+    std::shared_ptr<const std::atomic<uint64_t>> unflushed_bytes) {
+  return std::make_unique<DropHistoryJob>(std::move(db), bound, std::move(unflushed_bytes));
 }
 
 std::unique_ptr<BackgroundJob> MakeCompactionJob(std::shared_ptr<RocksDb> db) {

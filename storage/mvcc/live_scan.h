@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "base/try.h"
 #include "storage/mvcc/count_index.h"
-#include "storage/mvcc/rocks_db.h"
+#include "storage/mvcc/merged_scan.h"
 #include "storage/mvcc/slice_meter.h"
 #include "storage/mvcc/types.h"
 
@@ -28,23 +27,24 @@ KeyRange AttachmentsOf(int64_t lease, std::string_view from = {});
 class LiveScan {
  public:
   struct Source {
-    const RocksDb* db = nullptr;
-    const rocksdb::Snapshot* snapshot = nullptr;  // null: the newest state
+    RecordReader reader;
     Family family = kLatest;
     int64_t revision = 0;  // Tombstones above it are shown, because the key may have existed.
     // Returns the counts of "latest" at exactly `revision`. May be empty.
     std::function<const CountTable*()> counts = {};
   };
-  enum class Found { kRecord, kNothing, kEnd };
+  using Found = MergedScan::Found;
 
-  LiveScan(Source source, KeyRange range) : source_(std::move(source)), rest_(std::move(range)) {}
-  LiveScan(const LiveScan&) = delete;
-  LiveScan& operator=(const LiveScan&) = delete;
+  LiveScan(Source source, KeyRange range)
+      : source_(std::move(source)),
+        db_(source_.reader.db()),
+        records_(source_.reader, source_.family, std::move(range)) {}
 
   // Does a bounded amount of work. A record is valid until the next call.
   absl::StatusOr<Found> Step();
-  std::string_view key() const { return {rest_.begin.data(), rest_.begin.size() - 1}; }
-  std::string_view value() const { return value_; }
+  std::string_view key() const { return records_.key(); }
+  std::string_view value() const { return records_.value(); }
+  absl::StatusOr<VersionPtr> version() const { return records_.version(); }
 
   // Calls `visit`, which returns the bytes that it has read, for each record of one slice. Returns
   // whether the range has ended. No iterator is held afterwards.
@@ -53,7 +53,7 @@ class LiveScan {
     for (;;) {
       KEELSON_TRY_VALUE(found, Step());
       if (found == Found::kEnd || meter.UsedUp()) {
-        Pause();
+        Pause(found);
         return found == Found::kEnd;
       }
       KEELSON_TRY_VALUE(bytes,
@@ -67,26 +67,14 @@ class LiveScan {
 
  private:
   std::optional<std::string> FindJump();
-  absl::StatusOr<Found> Probe();
-  absl::StatusOr<Found> Advance();
-  void OpenIterator(uint64_t max_hidden);
-  Found Take(std::string_view key, std::string_view value);
-  Found Finish();
-  void Pause();
-  void Pass(uint64_t remains);
+  void Pause(Found last);
   void EndStretch(std::string_view end);
 
   const Source source_;
-  KeyRange rest_;
-  rocksdb::Slice upper_bound_;
-  std::unique_ptr<rocksdb::Iterator> iterator_;
-  bool positioned_ = false;  // The iterator is at the record just before `rest_`.
-  bool has_record_ = false;
-  bool bulk_ = false;  // A read of several slices leaves the block cache to others.
-  std::string_view value_;
-  std::string probed_;
+  const RocksDb& db_;
+  MergedScan records_;
 
-  // The stretch without keys that ends at `rest_`.
+  // The stretch without keys that ends where `records_` goes on.
   std::string stretch_begin_;
   uint64_t passed_ = 0;
   uint64_t passed_at_lookup_ = 0;

@@ -34,11 +34,25 @@ inline constexpr bool kMutantFlushLosesByte = true;
 KEELSON_DEFINE_MUTANT(kMutantFlushLosesByte, "FLUSH_LOSES_BYTE");
 #endif
 
-// A flush leaves out the versions that were held back from RocksDB.
-#ifdef KEELSON_MUTANT_HELD_NOT_FLUSHED
-inline constexpr bool kMutantHeldNotFlushed = true;
+// A flush writes the first version that a key has got since the last one, not the newest.
+#ifdef KEELSON_MUTANT_OVERWRITE_NOT_FLUSHED
+inline constexpr bool kMutantOverwriteNotFlushed = true;
 #else
-KEELSON_DEFINE_MUTANT(kMutantHeldNotFlushed, "HELD_NOT_FLUSHED");
+KEELSON_DEFINE_MUTANT(kMutantOverwriteNotFlushed, "OVERWRITE_NOT_FLUSHED");
+#endif
+
+// The cache evicts versions that are not flushed yet.
+#ifdef KEELSON_MUTANT_EVICT_UNFLUSHED
+inline constexpr bool kMutantEvictUnflushed = true;
+#else
+KEELSON_DEFINE_MUTANT(kMutantEvictUnflushed, "EVICT_UNFLUSHED");
+#endif
+
+// A range misses new keys while they are being flushed.
+#ifdef KEELSON_MUTANT_RANGE_SKIPS_FROZEN
+inline constexpr bool kMutantRangeSkipsFrozen = true;
+#else
+KEELSON_DEFINE_MUTANT(kMutantRangeSkipsFrozen, "RANGE_SKIPS_FROZEN");
 #endif
 
 }  // namespace keelson::storage

@@ -5,11 +5,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "rocksdb/rate_limiter.h"
-#include "rocksdb/write_batch.h"
 #include "storage/mvcc/jobs.h"
 #include "storage/mvcc/mutants.h"
-#include "storage/mvcc/rocks_fs.h"
 #include "storage/mvcc/spill.h"
 #include "storage/mvcc/store_core.h"
 #include "storage/mvcc/view_state.h"
@@ -19,7 +18,6 @@ namespace {
 
 // From here on reads pay for files that compactions have not reached.
 constexpr int kManyL0Files = 12;
-constexpr int kManyMemtables = 4;
 
 // How much faster disk work in the background may be while writers wait for it.
 constexpr uint64_t kHurry = 8;
@@ -43,19 +41,20 @@ class StoreImpl : public MvccStore {
   ~StoreImpl() override { KEELSON_CHECK(!core_.batch_open, "batches end before their store"); }
 
   absl::Status Load() {
-    auto bytes = db().Get({}, kMeta, kStateKey);
+    auto bytes = db().Get(kMeta, kStateKey);
     if (!bytes.ok()) return bytes.status();
     absl::StatusOr<StoreState> state = ParseState(db(), *bytes);
     if (!state.ok()) return state.status();
     core_.state = *state;
     core_.undo_bytes_at_flush = state->undo_bytes;
-    core_.revision_at_flush = state->revision;
     core_.ResetGaps(state->revision);
     Spill::RemoveFiles(db());
-    auto configuration = db().Get({}, kMeta, kConfigurationKey);
+    TableFiles::RemoveLeftovers(db());
+    auto configuration = db().Get(kMeta, kConfigurationKey);
     if (!configuration.ok()) return configuration.status();
     core_.configuration = configuration->value_or("");
-    auto status = core_.counts.Load(db(), core_.state.applied.index.value(), core_.state.revision);
+    auto status = core_.counts.Load(RecordReader(core_.buffer.get()),
+                                    core_.state.applied.index.value(), core_.state.revision);
     core_.key_count = core_.counts.total();
     return status;
   }
@@ -90,53 +89,47 @@ class StoreImpl : public MvccStore {
   }
 
   absl::StatusOr<KeyValuePtr> GetNewest(std::string_view key) override {
-    return core_.batch_open || core_.handed_over ? View()->Get(key) : core_.GetNewest(key);
+    KEELSON_TRY_VALUE(version, core_.reader().ReadLatest(key, RecordReader::Cache::kFill));
+    return PairOf(std::move(version));
   }
 
   KeyValuePtr FindRecent(std::string_view key) override {
-    if (core_.batch_open || core_.handed_over) return nullptr;
-    const RecentVersions::Slot* const slot = core_.recent.Find(key);
-    return slot != nullptr ? slot->version->kv : nullptr;
+    std::optional<VersionPtr> version =
+        core_.buffer->Find(key, {revision(), INT64_MAX}, /*counts_as_use=*/true);
+    const bool counts = version && *version != nullptr && (*version)->mod_revision <= revision();
+    return counts ? PairOf(*std::move(version)) : nullptr;
   }
 
   absl::Status ForEachLease(
       const std::function<void(int64_t, std::string_view)>& visit) const override {
-    std::unique_ptr<rocksdb::Iterator> it(db().db().NewIterator(Committed(), db().family(kLeases)));
-    for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    const auto show = [&](std::string_view key, std::string_view record) -> absl::StatusOr<bool> {
       int64_t id = 0;
-      if (!DecodeLeaseRecordKey(ToView(it->key()), &id)) {
-        return absl::DataLossError(db().Describe("a lease record is damaged"));
-      }
-      visit(id, ToView(it->value()));
-    }
-    return db().CheckRead(it->status(), "leases");
+      if (!DecodeLeaseRecordKey(key, &id))
+        return core_.reader().Damaged("a lease record is damaged");
+      visit(id, record);
+      return true;
+    };
+    return MergedScan(core_.reader(), kLeases, KeyRange::All()).Visit(show).status();
   }
 
   absl::StatusOr<std::optional<std::string>> GetMeta(std::string_view name) const override {
-    return db().Get(Committed(), kMeta, std::string(kBlobPrefix).append(name));
+    return core_.reader().Get(kMeta, std::string(kBlobPrefix).append(name));
   }
 
   absl::Status ForEachMeta(
       std::string_view name_prefix,
       const std::function<void(std::string_view, std::string_view)>& visit) const override {
-    std::unique_ptr<rocksdb::Iterator> it(db().db().NewIterator(Committed(), db().family(kMeta)));
-    const std::string prefix = std::string(kBlobPrefix).append(name_prefix);
-    for (it->Seek(prefix); it->Valid() && it->key().starts_with(prefix); it->Next()) {
-      visit(ToView(it->key()).substr(kBlobPrefix.size()), ToView(it->value()));
-    }
-    return db().CheckRead(it->status(), "meta");
+    const auto show = [&](std::string_view key, std::string_view value) {
+      visit(key.substr(kBlobPrefix.size()), value);
+      return true;
+    };
+    const KeyRange range = KeyRange::Prefix(std::string(kBlobPrefix).append(name_prefix));
+    return MergedScan(core_.reader(), kMeta, range).Visit(show).status();
   }
 
-  uint64_t unflushed_bytes() const override { return core_.unflushed_bytes - core_.spared_bytes; }
-
-  uint64_t flush_bytes() const override {
-    const StoreState& state = core_.state;
-    const uint64_t undo = state.undo_bytes - core_.undo_bytes_at_flush;
-    const uint64_t kept = std::min(undo, state.undo_bytes - state.dropped_bytes);
-    const uint64_t left_out = undo - kept + core_.superseded_bytes;
-    return core_.unflushed_bytes - std::min(core_.unflushed_bytes, left_out);
-  }
-  absl::StatusOr<bool> PrepareFlush() override;
+  uint64_t unflushed_bytes() const override { return *core_.unflushed_bytes; }
+  uint64_t flush_bytes() const override { return core_.flush_bytes; }
+  absl::StatusOr<bool> PrepareFlush() override { return true; }
   absl::StatusOr<std::unique_ptr<BackgroundJob>> StartFlush() override;
   std::unique_ptr<BackgroundJob> StartDropHistory() override;
 
@@ -159,20 +152,14 @@ class StoreImpl : public MvccStore {
     StallRisk risk;
     for (rocksdb::ColumnFamilyHandle* family : db().families()) {
       std::string files;
-      uint64_t memtables = 0;
       int count = 0;
       const bool known =
           db().db().GetProperty(family, rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0",
                                 &files) &&
           absl::SimpleAtoi(files, &count);
       if (known) risk.l0_files = std::max(risk.l0_files, count);
-      if (db().db().GetIntProperty(family, rocksdb::DB::Properties::kNumImmutableMemTable,
-                                   &memtables)) {
-        risk.unflushed_memtables = std::max(risk.unflushed_memtables, static_cast<int>(memtables));
-      }
     }
-    risk.writes_would_stall =
-        risk.l0_files >= kManyL0Files || risk.unflushed_memtables >= kManyMemtables;
+    risk.writes_would_stall = risk.l0_files >= kManyL0Files;
     return risk;
   }
 
@@ -204,24 +191,15 @@ class StoreImpl : public MvccStore {
     return total;
   }
 
-  uint64_t open_views() const override {
-    uint64_t snapshots = 0;
-    db().db().GetIntProperty(rocksdb::DB::Properties::kNumSnapshots, &snapshots);
-    return snapshots;
-  }
+  uint64_t open_views() const override { return db().retention().open_views(); }
 
   RocksDb& db() const { return *core_.db; }
 
  private:
   void SetPace(uint64_t unflushed);
 
-  // Reads the state after the last commit, whatever another thread writes.
-  rocksdb::ReadOptions Committed() const {
-    return core_.handed_over ? core_.view->reader().read_options() : rocksdb::ReadOptions();
-  }
-
   absl::StatusOr<StoreState> FlushedState() const {
-    auto bytes = db().GetFlushed(kMeta, kStateKey);
+    auto bytes = db().Get(kMeta, kStateKey);
     if (!bytes.ok()) return bytes.status();
     absl::StatusOr<StoreState> state = ParseState(db(), *bytes);
     // A batch that was ingested is durable before it is published.
@@ -231,32 +209,19 @@ class StoreImpl : public MvccStore {
   }
 
   StoreCore core_;
-  int64_t dropped_below_ = -1;       // the bound of the last StartDropHistory
-  bool mutant_state_first_ = false;  // kMutantAppliedApart only
+  int64_t dropped_below_ = -1;  // the bound of the last StartDropHistory
 };
-
-absl::StatusOr<bool> StoreImpl::PrepareFlush() {
-  KEELSON_CHECK(!core_.batch_open, "a flush takes whole commits");
-  if (core_.unflushed_bytes == 0) return true;
-  if (auto status = core_.WriteHeld(db().options().prepared_bytes); !status.ok()) return status;
-  return core_.held->all_taken();
-}
 
 absl::StatusOr<std::unique_ptr<BackgroundJob>> StoreImpl::StartFlush() {
   KEELSON_CHECK(!core_.batch_open, "a flush takes whole commits");
-  if (core_.unflushed_bytes == 0) return std::unique_ptr<BackgroundJob>();
-  absl::Status status = core_.CompleteMemtables();
-  if (!status.ok()) return status;
-  db().retention().BeginFlush(core_.state.compact_revision);
-  std::vector<rocksdb::ColumnFamilyHandle*> families = db().families();
-  if (kMutantAppliedApart && (mutant_state_first_ = !mutant_state_first_)) families.resize(1);
-  rocksdb::FlushOptions options;
-  options.wait = false;
-  options.allow_write_stall = true;
-  status = FromRocks(db().db().Flush(options, families), db().Describe("start a flush"));
-  if (!status.ok()) return status;
+  // What was written and never published must not reach the files.
+  if (unflushed_bytes() == 0 || core_.handed_over) return std::unique_ptr<BackgroundJob>();
+  KEELSON_TRY(db().CheckCommit());
+  core_.CompleteGeneration();
+  core_.buffer->Freeze();
   SetPace(unflushed_bytes());
-  return MakeFlushJob(core_.db, core_.state.applied.index.value(), core_.NoteFlush());
+  core_.NoteFlush();
+  return MakeFlushJob(core_.buffer, db().retention().BoundOfFlush(compact_revision()));
 }
 
 // The rate limit spares the log's syncs while nobody waits for this work. It is lifted where much
@@ -279,7 +244,7 @@ std::unique_ptr<BackgroundJob> StoreImpl::StartDropHistory() {
   const int64_t bound = db().retention().Advance(*compacted);
   if (bound <= dropped_below_ && !left_over) return nullptr;
   dropped_below_ = bound;
-  return MakeDropHistoryJob(core_.db, bound);
+  return MakeDropHistoryJob(core_.db, bound, core_.unflushed_bytes);
 }
 
 }  // namespace
@@ -307,14 +272,16 @@ absl::StatusOr<StoreSummary> ReadStoreSummary(FileSystem* fs, const std::string&
   options.block_cache_bytes = 1 << 20;
   absl::StatusOr<std::shared_ptr<RocksDb>> db = RocksDb::Open(options, /*read_only=*/true);
   if (!db.ok()) return db.status();
-  auto bytes = (*db)->Get({}, kMeta, kStateKey);
+  auto bytes = (*db)->Get(kMeta, kStateKey);
   if (!bytes.ok()) return bytes.status();
   absl::StatusOr<StoreState> state = ParseState(**db, *bytes);
   if (!state.ok()) return state.status();
-  auto configuration = (*db)->Get({}, kMeta, kConfigurationKey);
+  auto configuration = (*db)->Get(kMeta, kConfigurationKey);
   if (!configuration.ok()) return configuration.status();
   CountIndex counts(options.count_bucket_keys);
-  if (auto status = counts.Load(**db, state->applied.index.value(), state->revision);
+  WriteBuffer nothing(*db);
+  if (auto status =
+          counts.Load(RecordReader(&nothing), state->applied.index.value(), state->revision);
       !status.ok()) {
     return status;
   }

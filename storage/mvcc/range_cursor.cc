@@ -1,5 +1,5 @@
 // Ranges of a view, read slice by slice. Between slices no iterator is held, so that a slow reader
-// pins the view's records but no memtables or files.
+// pins the view's records but no files.
 #include <utility>
 
 #include "base/check.h"
@@ -61,9 +61,6 @@ class RangeCursorImpl : public RangeCursor {
 
   // Shows the pair that counts, if there is one; returns the bytes that were looked at.
   absl::StatusOr<uint64_t> Show(const LiveScan& it, Visitor visit) {
-    if (const VersionPtr* held = reader_.FindHeld(it.key())) {
-      return ShowVersion(it, GoBack(it, *held), visit);
-    }
     VersionHead head;
     if (!DecodeVersionHead(it.value(), &head)) return Damaged();
     if (head.mod.main <= revision_) {
@@ -80,7 +77,7 @@ class RangeCursorImpl : public RangeCursor {
                                        Visitor visit) const {
     if (!version.ok()) return version.status();
     if (*version == nullptr || (*version)->deleted()) return it.key().size();
-    return ShowPair(KeyValueRef(*(*version)->kv), visit);
+    return ShowPair(**version, visit);
   }
 
   uint64_t ShowPair(KeyValueRef pair, Visitor visit) const {
@@ -92,29 +89,21 @@ class RangeCursorImpl : public RangeCursor {
   absl::StatusOr<bool> Exists(const LiveScan& it) {
     VersionHead head;
     if (!DecodeVersionHead(it.value(), &head)) return Damaged();
-    const VersionPtr* const held = reader_.FindHeld(it.key());
-    if (held == nullptr && head.mod.main <= revision_) return !head.deleted;
-    absl::StatusOr<VersionPtr> old = held != nullptr ? GoBack(it, *held) : FindOld(it);
+    if (head.mod.main <= revision_) return !head.deleted;
+    absl::StatusOr<VersionPtr> old = FindOld(it);
     if (!old.ok()) return old.status();
     return *old != nullptr && !(*old)->deleted();
   }
 
   absl::StatusOr<VersionPtr> FindOld(const LiveScan& it) {
-    auto newest = std::make_shared<Version>();
-    if (!DecodeVersionWithoutValue(it.value(), it.key(), newest.get())) {
-      return Damaged();
-    }
-    return GoBack(it, std::move(newest));
-  }
-
-  absl::StatusOr<VersionPtr> GoBack(const LiveScan& it, VersionPtr newest) {
-    return FindVersion(reader_, it.key(), std::move(newest), {revision_, INT64_MAX});
+    KEELSON_TRY_VALUE(newest, it.version());
+    return FindVersion(reader_, std::move(newest), {revision_, INT64_MAX});
   }
 
   absl::Status Damaged() const { return reader_.Damaged("a record in latest is damaged"); }
 
   const ViewStatePtr view_;
-  RecordReader reader_;
+  const RecordReader& reader_;
   LiveScan scan_;
   const int64_t revision_;
   const bool keys_only_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/try.h"
 #include "storage/mvcc/slice_meter.h"
 #include "storage/mvcc/view_state.h"
 
@@ -27,22 +28,18 @@ absl::Status ReadView::CheckRevision(int64_t wanted) const {
 }
 
 ViewState::ViewState(StoreCore& core)
-    : db_(core.db),
+    : buffer_(core.buffer),
+      layer_(buffer_->active().records),
+      reader_(core.reader()),
       state_(core.state),
-      counts_(core.counts.Publish()),
-      held_(core.held),
-      snapshot_(db_->db().GetSnapshot()) {
-  KEELSON_CHECK(snapshot_ != nullptr, "the database supports snapshots");
-  db_->retention().AddView(state_.compact_revision);
+      counts_(core.counts.Publish()) {
+  buffer_->db().retention().AddView(state_.compact_revision);
 }
 
-ViewState::~ViewState() {
-  db_->db().ReleaseSnapshot(snapshot_);
-  db_->retention().RemoveView(state_.compact_revision);
-}
+ViewState::~ViewState() { buffer_->db().retention().RemoveView(state_.compact_revision); }
 
 LiveScan::Source ViewState::ScanSource(Family family, int64_t revision) const {
-  LiveScan::Source source{db_.get(), snapshot_, family, revision};
+  LiveScan::Source source{reader_, family, revision};
   if (family == kLatest && revision == state_.revision)
     source.counts = [this] { return counts_.get(); };
   return source;
@@ -60,13 +57,10 @@ ViewStatePtr Share(const ViewState* view) {
 absl::StatusOr<KeyValuePtr> ViewState::Get(std::string_view key, int64_t revision) const {
   absl::Status status = CheckRevision(revision);
   if (!status.ok()) return status;
-  RecordReader records = reader();
-  absl::StatusOr<VersionPtr> version = records.ReadLatest(key);
-  if (version.ok() && revision > 0) {
-    version = FindVersion(records, key, *std::move(version), {revision, INT64_MAX});
-  }
-  if (!version.ok()) return version.status();
-  return *version == nullptr ? nullptr : (*version)->kv;
+  KEELSON_TRY_VALUE(newest, reader_.ReadLatest(key, RecordReader::Cache::kFill));
+  if (revision <= 0) return PairOf(std::move(newest));
+  KEELSON_TRY_VALUE(version, FindVersion(reader_, std::move(newest), {revision, INT64_MAX}));
+  return PairOf(std::move(version));
 }
 
 absl::StatusOr<std::unique_ptr<RangeCursor>> ViewState::Range(KeyRange range,
@@ -82,18 +76,17 @@ absl::StatusOr<Stamp> ViewState::StampOf(int64_t revision) const {
   if (absl::Status status = CheckRevision(revision); !status.ok()) return status;
   const int64_t first = state_.timeline.first_revision;
   if (first == 0 || revision < first) return Stamp();
-  const RecordReader records = reader();
-  const auto bytes = db_->Get(records.read_options(), kUndo, UndoKey({revision, 0}));
+  const auto bytes = reader_.Get(kUndo, UndoKey({revision, 0}));
   if (!bytes.ok()) return bytes.status();
   UndoHead head;
   if (!*bytes || !DecodeUndoHead(**bytes, &head) || head.time_ms == 0) {
-    return records.Damaged("the time of a revision is missing or damaged");
+    return reader_.Damaged("the time of a revision is missing or damaged");
   }
   return Stamp{head.time_ms, std::string(head.author)};
 }
 
 absl::StatusOr<int64_t> ViewState::Count(const KeyRange& range) const {
-  return CountKeys(*db_, reader().read_options(), *counts_, state_.revision, range);
+  return CountKeys(reader_, *counts_, state_.revision, range);
 }
 
 absl::StatusOr<std::unique_ptr<SlicedResult<int64_t>>> ViewState::CountAt(KeyRange range,
@@ -119,20 +112,20 @@ absl::StatusOr<bool> ViewState::VisitRecords(RecordKind kind, std::string_view p
                                              RecordVisitor visit) const {
   const bool meta = kind == RecordKind::kMeta;
   const std::string_view family_prefix = meta ? kBlobPrefix : "";
-  const std::string first = std::string(family_prefix).append(prefix);
+  KeyRange range = KeyRange::Prefix(std::string(family_prefix).append(prefix));
+  if (!next->empty()) range.begin = *next;
   SliceMeter meter(budget, options());
-  const auto it = reader().Iterate(meta ? kMeta : kLeases, nullptr, /*bulk=*/true);
-  for (it->Seek(next->empty() ? first : *next); it->Valid() && it->key().starts_with(first);
-       it->Next()) {
+  MergedScan scan(reader_, meta ? kMeta : kLeases, std::move(range));
+  scan.Pause();
+  return scan.Visit([&](std::string_view key, std::string_view value) {
     if (meter.UsedUp()) {
-      *next = it->key().ToString();
+      *next = key;
       return false;
     }
-    visit(ToView(it->key()).substr(family_prefix.size()), ToView(it->value()));
-    meter.Spend(it->key().size() + it->value().size());
-  }
-  if (auto status = db_->CheckRead(it->status(), "records"); !status.ok()) return status;
-  return true;
+    visit(key.substr(family_prefix.size()), value);
+    meter.Spend(key.size() + value.size());
+    return true;
+  });
 }
 
 absl::StatusOr<std::unique_ptr<HistoryCursor>> ViewState::History(int64_t from_revision,

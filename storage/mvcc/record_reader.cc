@@ -1,57 +1,138 @@
 #include "storage/mvcc/record_reader.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/try.h"
 
 namespace keelson::storage {
 
+uint64_t HistoryRecord::bytes() const {
+  if (buffered == nullptr) return stored.size();
+  return head.key.size() + (head.previous_live ? buffered->replaced->value.size() : 0);
+}
+
 absl::Status RecordReader::Damaged(std::string_view what) const {
-  return absl::DataLossError(db_->Describe(what));
+  return absl::DataLossError(db().Describe(what));
 }
 
-absl::StatusOr<VersionPtr> RecordReader::ReadLatest(std::string_view key) const {
-  if (const VersionPtr* held = FindHeld(key)) return *held;
-  rocksdb::PinnableSlice value;
-  const rocksdb::Status status = db_->db().Get(read_, db_->family(kLatest), ToSlice(key), &value);
-  if (status.IsNotFound()) return VersionPtr();
-  if (!status.ok()) return db_->CheckRead(status, "read latest");
-  auto version = std::make_shared<Version>();
-  if (!DecodeVersion(ToView(value), key, version.get())) {
-    return Damaged(
-        absl::StrCat("the record of key ", absl::CEscape(std::string(key)), " is damaged"));
+// The files need no snapshot. They were up to date when the buffer lacked the key, and the history
+// leads back from anything that has arrived since.
+absl::StatusOr<VersionPtr> RecordReader::ReadLatest(std::string_view key, Cache cache) const {
+  const uint64_t flushes = buffer_->flushes();
+  if (auto buffered = buffer_->Find(key, bound_, cache == Cache::kFill))
+    return FindVersion(*this, *std::move(buffered), bound_);
+  rocksdb::PinnableSlice record;
+  const rocksdb::Status status = db().db().Get({}, db().family(kLatest), ToSlice(key), &record);
+  VersionPtr newest;
+  if (!status.IsNotFound()) {
+    KEELSON_TRY(db().CheckRead(status, "read latest"));
+    newest = DecodeVersion(ToView(record), key);
+    if (newest == nullptr) {
+      return Damaged(
+          absl::StrCat("the record of key ", absl::CEscape(std::string(key)), " is damaged"));
+    }
   }
-  return version;
+  if (cache == Cache::kFill) buffer_->Remember(key, newest, flushes);
+  return FindVersion(*this, std::move(newest), bound_);
 }
 
-absl::StatusOr<VersionPtr> RecordReader::ReadUndo(Revision superseded_by, std::string_view key) {
-  std::string undo_key = UndoKey(superseded_by);
-  KEELSON_CHECK(undo_key.size() == kUndoKeyBytes, "undo keys have one size");
-  rocksdb::PinnableSlice value;
-  const rocksdb::Status status =
-      db_->db().Get(read_, db_->family(kUndo), ToSlice(undo_key), &value);
-  const auto name = [&](std::string_view problem) {
-    return absl::StrCat("history at revision ", superseded_by.main, ".", superseded_by.sub,
-                        " of key ", absl::CEscape(std::string(key)), " ", std::string(problem));
+absl::StatusOr<VersionPtr> RecordReader::ReadUndo(Revision superseded_by,
+                                                  std::string_view key) const {
+  const auto damaged = [&](const char* problem) {
+    return Damaged(absl::StrCat("history at revision ", superseded_by.main, ".", superseded_by.sub,
+                                " of key ", absl::CEscape(std::string(key)), " ", problem));
   };
-  if (status.IsNotFound()) return Damaged(name("is missing"));
-  if (!status.ok()) return db_->CheckRead(status, "read undo");
-  UndoRecord record;
-  if (!DecodeUndo(ToView(value), &record)) return Damaged(name("is damaged"));
-  if (record.key != key) return Damaged(name("belongs to another key"));
-  if (!record.previous) return VersionPtr();
-  return std::make_shared<Version>(*std::move(record.previous));
+  if (auto change = buffer_->FindChange(superseded_by)) {
+    if (change->now->key != key) return damaged("belongs to another key");
+    return std::move(change->replaced);
+  }
+  rocksdb::PinnableSlice record;
+  const rocksdb::Status status =
+      db().db().Get({}, db().family(kUndo), UndoKey(superseded_by), &record);
+  if (status.IsNotFound()) return damaged("is missing");
+  KEELSON_TRY(db().CheckRead(status, "read undo"));
+  UndoHead head;
+  VersionPtr replaced;
+  if (!DecodeUndo(ToView(record), &head, &replaced)) return damaged("is damaged");
+  if (head.key != key) return damaged("belongs to another key");
+  return replaced;
 }
 
-std::unique_ptr<rocksdb::Iterator> RecordReader::Iterate(Family family,
-                                                         const rocksdb::Slice* upper_bound,
-                                                         bool bulk) const {
-  rocksdb::ReadOptions read = read_;
-  read.iterate_upper_bound = upper_bound;
-  read.fill_cache = !bulk;
-  return std::unique_ptr<rocksdb::Iterator>(db_->db().NewIterator(read, db_->family(family)));
+absl::StatusOr<std::optional<std::string>> RecordReader::Get(Family family,
+                                                             std::string_view key) const {
+  KEELSON_CHECK(family != kLatest, "ReadLatest reads versions");
+  if (Revision revision; family == kUndo && DecodeUndoKey(key, &revision)) {
+    const std::optional<BufferedChange> change = buffer_->FindChange(revision);
+    if (!change) return db().Get(kUndo, key);
+    std::string record;
+    EncodeUndo(change->head(), change->replaced.get(), &record);
+    return record;
+  }
+  KEELSON_TRY_VALUE(own, layer_->Find(family, key, writes_));
+  if (own.is_written) return std::move(own.value);
+  const RecordLayer::Below below = layer_->below();
+  if (below.layer != nullptr) {
+    KEELSON_TRY_VALUE(older, below.layer->Find(family, key, RecordLayer::kAllWrites));
+    if (older.is_written) return std::move(older.value);
+  }
+  return db().Get(family, key, below.files.get());
+}
+
+absl::StatusOr<bool> RecordReader::VisitHistory(Revision* next, int64_t last,
+                                                HistoryVisitor visit) const {
+  constexpr size_t kPage = 64;
+  const Revision end{last + 1, 0};
+  for (std::vector<BufferedChange> page; *next < end; page.clear()) {
+    const Revision oldest = buffer_->ListChanges(*next, kPage, &page);
+    if (*next < oldest) {
+      KEELSON_TRY_VALUE(has_ended, VisitStored(next, std::min(oldest, end), visit));
+      if (!has_ended) return false;
+      continue;
+    }
+    if (page.empty()) break;
+    for (const BufferedChange& change : page) {
+      *next = change.now->mod();
+      if (*next >= end) break;
+      KEELSON_TRY_VALUE(is_taken, visit({*next, change.head(), &change}));
+      if (!is_taken) return false;
+      ++next->sub;
+    }
+  }
+  *next = end;
+  return true;
+}
+
+absl::StatusOr<bool> RecordReader::VisitStored(Revision* next, Revision end,
+                                               HistoryVisitor visit) const {
+  const std::string end_key = UndoKey(end);
+  const rocksdb::Slice upper_bound = end_key;
+  rocksdb::ReadOptions read;
+  read.iterate_upper_bound = &upper_bound;
+  read.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> it(db().db().NewIterator(read, db().family(kUndo)));
+  for (it->Seek(UndoKey(*next)); it->Valid(); it->Next()) {
+    UndoHead head;
+    if (!DecodeUndoKey(ToView(it->key()), next) || !DecodeUndoHead(ToView(it->value()), &head))
+      return Damaged("a history record is damaged");
+    KEELSON_TRY_VALUE(is_taken, visit({*next, head, nullptr, ToView(it->value())}));
+    if (!is_taken) return false;
+  }
+  KEELSON_TRY(db().CheckRead(it->status(), "history"));
+  *next = end;
+  return true;
+}
+
+absl::StatusOr<VersionPtr> RecordReader::ReplacedBy(const HistoryRecord& record) const {
+  if (record.buffered != nullptr) return record.buffered->replaced;
+  UndoHead head;
+  VersionPtr replaced;
+  if (!DecodeUndo(record.stored, &head, &replaced)) return Damaged("a history record is damaged");
+  return replaced;
 }
 
 }  // namespace keelson::storage

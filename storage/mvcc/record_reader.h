@@ -1,45 +1,65 @@
-// Reads and decodes records of one state of the database. Any thread; see ReadView for errors.
+// Reads one state of the store, from the write buffer and the files. Any thread; see ReadView for
+// errors.
 #pragma once
 
+#include <cstdint>
+#include <optional>
+#include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "storage/mvcc/codec.h"
-#include "storage/mvcc/held_versions.h"
-#include "storage/mvcc/rocks_db.h"
 #include "storage/mvcc/version.h"
+#include "storage/mvcc/write_buffer.h"
 
 namespace keelson::storage {
 
-class RecordReader : public UndoSource {
+// One change, during its visit.
+struct HistoryRecord {
+  Revision revision;
+  UndoHead head;
+  const BufferedChange* buffered = nullptr;
+  std::string_view stored = {};  // its bytes, unless it is buffered
+
+  uint64_t bytes() const;
+};
+
+// Owns nothing: the buffer and the layer of its active generation must outlive the reader.
+class RecordReader final : public UndoSource {
  public:
-  // `snapshot` null: the newest state. `revision` is that of the state. Nothing is owned.
-  RecordReader(const RocksDb* db, const rocksdb::Snapshot* snapshot, const HeldVersions* held,
-               int64_t revision)
-      : db_(db), held_(held), revision_(revision) {
-    read_.snapshot = snapshot;
-  }
+  // Reads the keys up to `revision`, and the other records as they are now. Made by the writer.
+  explicit RecordReader(WriteBuffer* buffer, int64_t revision = kNewest.main)
+      : buffer_(buffer),
+        layer_(buffer->active().records.get()),
+        writes_(layer_->writes()),
+        bound_{revision, INT64_MAX} {}
 
-  // The newest version of `key`, a tombstone or null too.
-  absl::StatusOr<VersionPtr> ReadLatest(std::string_view key) const;
-  // The version that counts instead of what an iterator over "latest" shows for `key`, or null.
-  const VersionPtr* FindHeld(std::string_view key) const { return held_->Find(key, revision_); }
-  absl::StatusOr<VersionPtr> ReadUndo(Revision superseded_by, std::string_view key) override;
+  // The newest version of `key`, which may be a tombstone or null. kFill leaves it in the cache.
+  enum class Cache { kFill, kLeave };
+  absl::StatusOr<VersionPtr> ReadLatest(std::string_view key, Cache cache = Cache::kLeave) const;
+  absl::StatusOr<VersionPtr> ReadUndo(Revision superseded_by, std::string_view key) const override;
+  // The record of any family but "latest".
+  absl::StatusOr<std::optional<std::string>> Get(Family family, std::string_view key) const;
 
-  // An iterator over [begin, end) of a family; `upper_bound` must outlive it. Bulk reads leave the
-  // block cache to others.
-  std::unique_ptr<rocksdb::Iterator> Iterate(Family family, const rocksdb::Slice* upper_bound,
-                                             bool bulk) const;
+  // Shows the changes from `*next` to the end of revision `last`. Returns false if `visit` has
+  // refused one by returning false; `*next` is then that one.
+  using HistoryVisitor = absl::FunctionRef<absl::StatusOr<bool>(const HistoryRecord&)>;
+  absl::StatusOr<bool> VisitHistory(Revision* next, int64_t last, HistoryVisitor visit) const;
+  absl::StatusOr<VersionPtr> ReplacedBy(const HistoryRecord& record) const;
 
   absl::Status Damaged(std::string_view what) const;
-  const RocksDb& db() const { return *db_; }
-  const rocksdb::ReadOptions& read_options() const { return read_; }
+  RocksDb& db() const { return buffer_->db(); }
 
  private:
-  const RocksDb* const db_;
-  const HeldVersions* const held_;
-  const int64_t revision_;
-  rocksdb::ReadOptions read_;
+  friend class MergedScan;
+
+  absl::StatusOr<bool> VisitStored(Revision* next, Revision end, HistoryVisitor visit) const;
+
+  WriteBuffer* buffer_;
+  const RecordLayer* layer_;
+  uint64_t writes_;
+  Revision bound_;
 };
 
 }  // namespace keelson::storage

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <string>
-#include <type_traits>
 #include <utility>
 
 #include "base/bytes.h"
@@ -65,18 +64,9 @@ class Factory : public rocksdb::CompactionFilterFactory {
   explicit Factory(std::shared_ptr<const Retention> retention) : retention_(std::move(retention)) {}
   const char* Name() const override { return "KeelsonFilterFactory"; }
 
-  // A tombstone must be flushed, as long as a file may hold what it hides.
-  bool ShouldFilterTableFileCreation(rocksdb::TableFileCreationReason reason) const override {
-    return reason == rocksdb::TableFileCreationReason::kCompaction ||
-           (reason == rocksdb::TableFileCreationReason::kFlush &&
-            std::is_same_v<Filter, UndoFilter>);
-  }
-
   std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
-      const rocksdb::CompactionFilter::Context& context) override {
-    const int64_t bound = context.reason == rocksdb::TableFileCreationReason::kFlush
-                              ? retention_->flush_leaves_out_below()
-                              : retention_->droppable_below();
+      const rocksdb::CompactionFilter::Context&) override {
+    const int64_t bound = retention_->droppable_below();
     if (bound < 0) return nullptr;
     return std::make_unique<Filter>(bound);
   }
@@ -163,11 +153,16 @@ int64_t Retention::Advance(int64_t flushed_compact_revision) {
   return bound;
 }
 
-void Retention::BeginFlush(int64_t compact_revision) {
+int64_t Retention::BoundOfFlush(int64_t compact_revision) const {
   const std::lock_guard lock(mutex_);
-  int64_t bound = compact_revision;
-  if (!views_.empty()) bound = std::min(bound, views_.begin()->first);
-  flush_leaves_out_below_.store(bound, std::memory_order_release);
+  return views_.empty() ? compact_revision : std::min(compact_revision, views_.begin()->first);
+}
+
+uint64_t Retention::open_views() const {
+  const std::lock_guard lock(mutex_);
+  uint64_t total = 0;
+  for (const auto& [compact_revision, views] : views_) total += views;
+  return total;
 }
 
 std::shared_ptr<rocksdb::CompactionFilterFactory> MakeLatestFilter(

@@ -26,18 +26,16 @@ class Retention {
   // A view that reads from `compact_revision` on begins and ends.
   void AddView(int64_t compact_revision);
   void RemoveView(int64_t compact_revision);
+  uint64_t open_views() const;
 
   // Allows removal below `flushed_compact_revision` and below what any view reads; never goes back.
   // Views added later have at least that compaction revision, so they are safe too. Returns the
   // new bound.
   int64_t Advance(int64_t flushed_compact_revision);
 
-  // Before a flush of a state with this compaction revision: what the flush may leave out.
-  void BeginFlush(int64_t compact_revision);
-  // Undo records in memtables below it are not written to files, nor what those at it replaced.
-  int64_t flush_leaves_out_below() const {
-    return flush_leaves_out_below_.load(std::memory_order_acquire);
-  }
+  // The bound for the flush of a state with this compaction revision. It leaves out the undo
+  // records below the bound, and what those at the bound have replaced.
+  int64_t BoundOfFlush(int64_t compact_revision) const;
 
   // Undo records below it, what those at it replaced, and tombstones at or below it may be removed.
   // Grows only.
@@ -52,12 +50,10 @@ class Retention {
   mutable std::mutex mutex_;
   std::map<int64_t, int> views_;  // compaction revision -> how many; under mutex_
   std::atomic<int64_t> droppable_below_{-1};
-  std::atomic<int64_t> flush_leaves_out_below_{-1};
   std::atomic<bool> left_over_{false};
 };
 
-// Filters that remove dead tombstones from "latest" and dead records from "undo"; the latter also
-// in flushes.
+// Filters that remove dead tombstones from "latest" and dead records from "undo".
 std::shared_ptr<rocksdb::CompactionFilterFactory> MakeLatestFilter(
     std::shared_ptr<const Retention> retention);
 std::shared_ptr<rocksdb::CompactionFilterFactory> MakeUndoFilter(

@@ -8,7 +8,6 @@
 #include "rocksdb/cache.h"
 #include "rocksdb/file_system.h"
 #include "rocksdb/version.h"
-#include "rocksdb/write_batch.h"
 #include "storage/mvcc/checkpoint_mend.h"
 #include "storage/mvcc/manifest_tail.h"
 #include "storage/mvcc/memory_metadata_fs.h"
@@ -21,11 +20,14 @@ namespace {
 constexpr const char* kNames[kFamilies] = {"default", "latest", "undo", "leases", "lease_keys"};
 constexpr int kCacheShardBits = 2;
 
+std::shared_ptr<rocksdb::FileSystem> DiskOf(const MvccOptions& options) {
+  return options.fs != nullptr ? MakeRocksFileSystem(options.fs) : rocksdb::FileSystem::Default();
+}
+
 }  // namespace
 
-RocksDb::RocksDb(const MvccOptions& options, std::shared_ptr<RocksEnv> env)
+RocksDb::RocksDb(const MvccOptions& options)
     : options_(options),
-      env_(std::move(env)),
       retention_(std::make_shared<Retention>()),
       cache_(rocksdb::NewLRUCache(options.block_cache_bytes, kCacheShardBits)) {}
 
@@ -43,16 +45,16 @@ RocksDb::~RocksDb() {
 }
 
 absl::StatusOr<std::shared_ptr<RocksDb>> RocksDb::Open(const MvccOptions& options, bool read_only) {
-  std::shared_ptr<rocksdb::FileSystem> fs = GuardTables(
-      options.fs != nullptr ? MakeRocksFileSystem(options.fs) : rocksdb::FileSystem::Default());
+  std::shared_ptr<RocksDb> result(new RocksDb(options));
+  std::shared_ptr<rocksdb::FileSystem> fs =
+      GuardTables(DiskOf(options), &result->has_manifest_failed_);
   if (options.metadata_in_memory) {
     auto overlay = MakeMemoryMetadataFileSystem(fs, options.dir);
     if (!overlay.ok()) return overlay.status();
     fs = *std::move(overlay);
   }
-  auto env = std::make_shared<RocksEnv>(std::move(fs), options.manual_background);
-  env->PauseCompactions(options.compactions_paused);
-  std::shared_ptr<RocksDb> result(new RocksDb(options, std::move(env)));
+  result->env_ = std::make_unique<RocksEnv>(std::move(fs), options.manual_background);
+  result->env_->PauseCompactions(options.compactions_paused);
   absl::Status status = result->OpenDatabase(read_only);
   if (!status.ok()) return status;
   return result;
@@ -129,8 +131,10 @@ std::vector<rocksdb::ColumnFamilyHandle*> RocksDb::families() const {
   return {families_.begin(), families_.end()};
 }
 
-absl::StatusOr<std::optional<std::string>> RocksDb::Get(const rocksdb::ReadOptions& read,
-                                                        Family family, std::string_view key) const {
+absl::StatusOr<std::optional<std::string>> RocksDb::Get(Family family, std::string_view key,
+                                                        const rocksdb::Snapshot* snapshot) const {
+  rocksdb::ReadOptions read;
+  read.snapshot = snapshot;
   std::string value;
   const rocksdb::Status status = db_->Get(read, families_[family], ToSlice(key), &value);
   if (status.IsNotFound()) return std::nullopt;
@@ -138,11 +142,11 @@ absl::StatusOr<std::optional<std::string>> RocksDb::Get(const rocksdb::ReadOptio
   return value;
 }
 
-absl::StatusOr<std::optional<std::string>> RocksDb::GetFlushed(Family family,
-                                                               std::string_view key) const {
-  rocksdb::ReadOptions read;
-  read.read_tier = rocksdb::kPersistedTier;
-  return Get(read, family, key);
+SnapshotPtr RocksDb::Snapshot() {
+  const rocksdb::Snapshot* const snapshot = db_->GetSnapshot();
+  KEELSON_CHECK(snapshot != nullptr, "the database supports snapshots");
+  return {snapshot,
+          [self = shared_from_this()](const auto* own) { self->db_->ReleaseSnapshot(own); }};
 }
 
 // A missing table file is DataLoss, too: apply would take NotFound for the result of a request.
@@ -160,25 +164,27 @@ absl::Status RocksDb::damage() const {
   return damage_;
 }
 
-absl::Status RocksDb::Write(rocksdb::WriteBatch* batch) {
-  rocksdb::WriteOptions write;
-  write.disableWAL = true;
-  write.no_slowdown = true;  // an error rather than a loop that stands still
-  return FromRocks(db_->Write(write, batch), Describe("write"));
+void RocksDb::Spend(const absl::Status& error) {
+  const std::lock_guard lock(mutex_);
+  failure_.Update(error);
+  is_spent_ = true;
 }
 
-absl::Status RocksDb::FlushHere() {
-  rocksdb::FlushOptions options;
-  options.wait = false;
-  options.allow_write_stall = true;
-  KEELSON_TRY(FromRocks(db_->Flush(options, families()), Describe("start a flush")));
-  env_->RunFlushes();
-  // RocksDB reports the failure of a flush to the next write.
-  rocksdb::WriteBatch nothing;
-  KEELSON_TRY(Write(&nothing));
-  uint64_t left = 0;
-  db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &left);
-  return left == 0 ? absl::OkStatus() : absl::DataLossError(Describe("a flush has not ended"));
+absl::Status RocksDb::CheckFlush() const {
+  const std::lock_guard lock(mutex_);
+  return failure_;
+}
+
+// The database's own file system deletes nothing if it was opened on a full disk.
+void RocksDb::RemoveFiles(const std::string& dir, std::string_view prefix) const {
+  const auto fs = DiskOf(options_);
+  std::vector<std::string> names;
+  if (!fs->GetChildren(dir, {}, &names, nullptr).ok()) return;
+  for (const std::string& name : names) {
+    if (name.starts_with(prefix))
+      fs->DeleteFile(absl::StrCat(dir, "/", name), {}, nullptr).PermitUncheckedError();
+  }
+  if (prefix.empty()) fs->DeleteDir(dir, {}, nullptr).PermitUncheckedError();
 }
 
 void RocksDb::OnReleased(std::function<void()> released) {

@@ -1,7 +1,7 @@
 // One open RocksDB database with our column families and options.
 //
 // Shared by the store, its views and its jobs; closed when the last of them lets go. Any thread may
-// read; writes and flushes come from the loop thread only.
+// read; only TableFiles writes.
 #pragma once
 
 #include <array>
@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "rocksdb/db.h"
@@ -26,13 +27,17 @@ namespace keelson::storage {
 
 enum Family { kMeta = 0, kLatest, kUndo, kLeases, kLeaseKeys, kFamilies };
 
-// Memtables are switched by StartFlush alone, long before they reach this size.
-inline constexpr uint64_t kNeverFullMemtable = uint64_t{1} << 30;
+// Takes the records of a family. Without a value, the record is a deletion.
+using RecordSink =
+    absl::FunctionRef<absl::Status(std::string_view key, std::optional<std::string_view> value)>;
+
+// It keeps its database open.
+using SnapshotPtr = std::shared_ptr<const rocksdb::Snapshot>;
 
 inline std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 inline rocksdb::Slice ToSlice(std::string_view text) { return {text.data(), text.size()}; }
 
-class RocksDb {
+class RocksDb : public std::enable_shared_from_this<RocksDb> {
  public:
   static absl::StatusOr<std::shared_ptr<RocksDb>> Open(const MvccOptions& options, bool read_only);
   ~RocksDb();
@@ -48,42 +53,51 @@ class RocksDb {
   RocksEnv& env() { return *env_; }
   const MvccOptions& options() const { return options_; }
 
-  // nullopt where there is no such key. DataLoss.
-  absl::StatusOr<std::optional<std::string>> Get(const rocksdb::ReadOptions& read, Family family,
-                                                 std::string_view key) const;
-  // From the files alone: what a crash now would leave.
-  absl::StatusOr<std::optional<std::string>> GetFlushed(Family family, std::string_view key) const;
+  // Reads the files alone, which is what a crash now would leave. Returns nullopt where there is no
+  // such key. DataLoss.
+  absl::StatusOr<std::optional<std::string>> Get(Family family, std::string_view key,
+                                                 const rocksdb::Snapshot* snapshot = nullptr) const;
+  SnapshotPtr Snapshot();
 
   // Converts the status of a read, and remembers the first damage that a read has met.
   absl::Status CheckRead(const rocksdb::Status& status, std::string_view what) const;
   absl::Status damage() const;
 
-  absl::Status Write(rocksdb::WriteBatch* batch);
-  // Flushes all families on this thread. REQUIRES: no other flush runs, and nobody writes.
-  absl::Status FlushHere();
+  // After `error`, the database takes no flush and no commit.
+  void Spend(const absl::Status& error);
+  absl::Status CheckFlush() const;
+  // A compaction that has found no room fails only the next flush.
+  absl::Status CheckCommit() const { return is_spent_ ? CheckFlush() : absl::OkStatus(); }
+
+  // Removes the files of `dir` whose names begin with `prefix`; without a prefix, `dir` too. What
+  // cannot be removed stays.
+  void RemoveFiles(const std::string& dir, std::string_view prefix) const;
 
   // Runs after the database was closed, on the thread that let go last.
   void OnReleased(std::function<void()> released);
 
-  uint64_t compacting_bytes() const { return *compacting_bytes_; }
+  uint64_t compacting_bytes() const { return compacting_bytes_; }
 
   // How the error of a failed operation names this database.
   std::string Describe(std::string_view what) const;
 
  private:
-  RocksDb(const MvccOptions& options, std::shared_ptr<RocksEnv> env);
+  class Listener;
+
+  explicit RocksDb(const MvccOptions& options);
   absl::Status OpenDatabase(bool read_only);
   absl::Status CutTornManifest();
   absl::Status SyncDirectory(const std::string& dir);
   absl::Status SyncParent();
-  rocksdb::DBOptions DatabaseOptions() const;
+  rocksdb::DBOptions DatabaseOptions();
   rocksdb::ColumnFamilyOptions FamilyOptions(Family family) const;
 
   const MvccOptions options_;
-  const std::shared_ptr<RocksEnv> env_;
+  std::unique_ptr<RocksEnv> env_;
   const std::shared_ptr<Retention> retention_;
-  const std::shared_ptr<std::atomic<uint64_t>> compacting_bytes_ =
-      std::make_shared<std::atomic<uint64_t>>(0);
+  std::atomic<uint64_t> compacting_bytes_{0};
+  std::atomic<bool> is_spent_{false};
+  std::atomic<bool> has_manifest_failed_{false};
   std::shared_ptr<rocksdb::Cache> cache_;
   std::unique_ptr<rocksdb::DB> db_;
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies> families_{};
@@ -91,6 +105,7 @@ class RocksDb {
   mutable Gaps attachment_gaps_{options_.gap_bytes};
   mutable std::mutex mutex_;
   mutable absl::Status damage_;     // under mutex_
+  absl::Status failure_;            // under mutex_
   std::function<void()> released_;  // under mutex_
 };
 

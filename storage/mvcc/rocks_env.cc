@@ -37,8 +37,8 @@ RocksEnv::RocksEnv(std::shared_ptr<rocksdb::FileSystem> fs, bool manual)
 RocksEnv::~RocksEnv() = default;
 
 RocksEnv::Queue* RocksEnv::QueueOf(Priority priority) {
-  if (priority == Priority::HIGH) return &flushes_;
-  return manual_ && priority == Priority::LOW ? &compactions_ : nullptr;
+  return manual_ && (priority == Priority::LOW || priority == Priority::HIGH) ? &compactions_
+                                                                              : nullptr;
 }
 
 const RocksEnv::Queue* RocksEnv::QueueOf(Priority priority) const {
@@ -47,12 +47,6 @@ const RocksEnv::Queue* RocksEnv::QueueOf(Priority priority) const {
 
 void RocksEnv::Schedule(void (*function)(void*), void* arg, Priority priority, void* tag,
                         void (*unschedule)(void*)) {
-  // Only the deletion of obsolete files has no tag. It must not wait for the next flush, because
-  // closing the database waits for it.
-  if (tag == nullptr && !manual_) {
-    EnvWrapper::IncBackgroundThreadsIfNeeded(1, priority);
-    return EnvWrapper::Schedule(function, arg, priority, tag, unschedule);
-  }
   {
     const std::lock_guard lock(mutex_);
     Queue* queue = QueueOf(priority);
@@ -77,9 +71,8 @@ int RocksEnv::RemoveFrom(Queue* queue, void* tag) {
 }
 
 int RocksEnv::UnSchedule(void* tag, Priority priority) {
-  if (Queue* queue = QueueOf(priority)) return RemoveFrom(queue, tag);
   const int held = priority == Priority::LOW ? RemoveFrom(&compactions_, tag) : 0;
-  return held + EnvWrapper::UnSchedule(tag, priority);
+  return manual_ ? held : held + EnvWrapper::UnSchedule(tag, priority);
 }
 
 void RocksEnv::PauseCompactions(bool paused) {
@@ -123,11 +116,6 @@ bool RocksEnv::RunOne(Queue* queue) {
   }
   work.function(work.arg);
   return true;
-}
-
-void RocksEnv::RunFlushes() {
-  while (RunOne(&flushes_)) {
-  }
 }
 
 bool RocksEnv::RunOneCompaction() { return RunOne(&compactions_); }

@@ -1,8 +1,8 @@
 // RocksDB's environment with its work queues in our hands.
 //
-// Flushes never run on a thread of RocksDB: what it schedules waits in a queue until RunFlushes is
-// called, by the job that the store handed out. With `manual` the same holds for compactions, and
-// time stands still: RocksDB then starts no thread at all and does the same in every run.
+// With `manual`, a compaction that RocksDB schedules waits in a queue for a job of the store, and
+// time stands still: RocksDB then starts no thread at all and does the same in every run. RocksDB
+// schedules no flush, because its memtables stay empty.
 #pragma once
 
 #include <deque>
@@ -20,8 +20,6 @@ class RocksEnv : public rocksdb::EnvWrapper {
   ~RocksEnv() override;
   const char* Name() const override { return "KeelsonEnv"; }
 
-  // Runs scheduled flushes on this thread until none waits.
-  void RunFlushes();
   // Runs one scheduled compaction; false where none waits. Always false unless manual.
   bool RunOneCompaction();
   bool HasCompactions() const;
@@ -53,8 +51,7 @@ class RocksEnv : public rocksdb::EnvWrapper {
 
   const bool manual_;
   mutable std::mutex mutex_;
-  Queue flushes_;  // these are under mutex_
-  Queue compactions_;
+  Queue compactions_;  // these are under mutex_
   bool paused_ = false;
 };
 

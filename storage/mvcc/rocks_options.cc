@@ -8,56 +8,18 @@
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/listener.h"
 #include "rocksdb/rate_limiter.h"
-#include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
 #include "rocksdb/version.h"
-#include "storage/mvcc/mutants.h"
 #include "storage/mvcc/rocks_db.h"
+#include "storage/mvcc/rocks_fs.h"
 
 namespace keelson::storage {
 namespace {
-
-constexpr double kLatestBloomShare = 1.0 / 1024;  // of kNeverFullMemtable: 1 MB of bloom filter
 
 class SilentLogger : public rocksdb::Logger {
  public:
   using rocksdb::Logger::Logv;
   void Logv(const char*, va_list) override {}
-};
-
-// After a background error the store is closed and opened again; nothing heals in the background.
-// Counts the bytes that running compactions read.
-class Listener : public rocksdb::EventListener {
- public:
-  explicit Listener(std::shared_ptr<std::atomic<uint64_t>> compacting_bytes)
-      : compacting_bytes_(std::move(compacting_bytes)) {}
-
-  void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override {
-    uint64_t total = 0;
-    for (const std::string& file : job.input_files) {
-      uint64_t bytes = 0;
-      if (db->GetEnv()->GetFileSize(file, &bytes).ok()) total += bytes;
-    }
-    const std::lock_guard lock(mutex_);
-    jobs_[job.job_id] = total;
-    *compacting_bytes_ += total;
-  }
-  void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override {
-    const std::lock_guard lock(mutex_);
-    const auto it = jobs_.find(job.job_id);
-    if (it == jobs_.end()) return;
-    *compacting_bytes_ -= it->second;
-    jobs_.erase(it);
-  }
-  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status,
-                            bool* auto_recovery) override {
-    *auto_recovery = false;
-  }
-
- private:
-  const std::shared_ptr<std::atomic<uint64_t>> compacting_bytes_;
-  std::mutex mutex_;
-  std::map<int, uint64_t> jobs_;  // under mutex_
 };
 
 rocksdb::BlockBasedTableOptions TableOptions(Family family, uint64_t block_bytes,
@@ -85,13 +47,54 @@ rocksdb::BlockBasedTableOptions TableOptions(Family family, uint64_t block_bytes
 
 }  // namespace
 
-rocksdb::DBOptions RocksDb::DatabaseOptions() const {
+// After a background error the store is closed and opened again; nothing heals in the background.
+// Counts the bytes that running compactions read.
+class RocksDb::Listener : public rocksdb::EventListener {
+ public:
+  explicit Listener(RocksDb* owner) : owner_(owner) {}
+
+  void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override {
+    uint64_t total = 0;
+    for (const std::string& file : job.input_files) {
+      uint64_t bytes = 0;
+      if (db->GetEnv()->GetFileSize(file, &bytes).ok()) total += bytes;
+    }
+    const std::lock_guard lock(mutex_);
+    jobs_[job.job_id] = total;
+    owner_->compacting_bytes_ += total;
+  }
+  void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override {
+    const std::lock_guard lock(mutex_);
+    const auto it = jobs_.find(job.job_id);
+    if (it == jobs_.end()) return;
+    owner_->compacting_bytes_ -= it->second;
+    jobs_.erase(it);
+  }
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
+    using Reason = rocksdb::BackgroundErrorReason;
+    if (reason == Reason::kManifestWrite || reason == Reason::kManifestWriteNoWAL)
+      owner_->has_manifest_failed_ = true;
+    const absl::Status status = FromRocks(*error, owner_->Describe("write"));
+    if (!absl::IsResourceExhausted(status)) return owner_->Spend(status);
+    const std::lock_guard lock(owner_->mutex_);
+    owner_->failure_.Update(status);
+  }
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status,
+                            bool* auto_recovery) override {
+    *auto_recovery = false;
+  }
+
+ private:
+  RocksDb* const owner_;
+  std::mutex mutex_;
+  std::map<int, uint64_t> jobs_;  // under mutex_
+};
+
+rocksdb::DBOptions RocksDb::DatabaseOptions() {
   rocksdb::DBOptions db;
   db.env = env_.get();
   db.create_if_missing = !options_.must_exist;
   db.create_missing_column_families = true;
-  db.atomic_flush = !kMutantAppliedApart;
-  db.avoid_flush_during_shutdown = true;  // closing leaves what a crash would leave
   db.max_background_jobs = 2;
   db.max_open_files = 1000;  // opening a store touches a bounded number of files
   db.max_file_opening_threads = 1;
@@ -104,9 +107,7 @@ rocksdb::DBOptions RocksDb::DatabaseOptions() const {
   db.enable_thread_tracking = false;
   db.max_bgerror_resume_count = 0;
   db.info_log = std::make_shared<SilentLogger>();
-  db.listeners = {std::make_shared<Listener>(compacting_bytes_)};
-  db.allow_concurrent_memtable_write = false;  // one writer; lets memtable insert hints work
-  db.enable_write_thread_adaptive_yield = false;
+  db.listeners = {std::make_shared<Listener>(this)};
   db.allow_fallocate = false;
   db.max_manifest_file_size = 4 << 20;
   if (!options_.manual_background) {
@@ -125,9 +126,6 @@ rocksdb::DBOptions RocksDb::DatabaseOptions() const {
 
 rocksdb::ColumnFamilyOptions RocksDb::FamilyOptions(Family family) const {
   rocksdb::ColumnFamilyOptions cf;
-  cf.write_buffer_size = kNeverFullMemtable;
-  cf.arena_block_size = family == kLatest || family == kUndo ? 1 << 20 : 64 << 10;
-  cf.max_write_buffer_number = 64;
   cf.compression = rocksdb::kLZ4Compression;
   cf.target_file_size_base = options_.file_bytes;
   cf.max_bytes_for_level_base = options_.file_bytes * 4;
@@ -139,14 +137,6 @@ rocksdb::ColumnFamilyOptions RocksDb::FamilyOptions(Family family) const {
   cf.level0_stop_writes_trigger = 1 << 20;
   cf.soft_pending_compaction_bytes_limit = 0;
   cf.hard_pending_compaction_bytes_limit = 0;
-  if (family != kMeta) {
-    // A batch comes sorted: each insert starts where the one before it ended.
-    cf.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(1));
-  }
-  if (family == kLatest || family == kLeases) {
-    cf.memtable_prefix_bloom_size_ratio = kLatestBloomShare / (family == kLatest ? 1 : 8);
-    cf.memtable_whole_key_filtering = true;
-  }
   if (family == kLatest) {
     cf.compaction_filter_factory = MakeLatestFilter(retention_);
     cf.table_properties_collector_factories = {MakeTombstoneCounter(options_.min_deletions)};

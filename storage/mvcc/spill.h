@@ -1,6 +1,8 @@
-// Keeps the records of a batch that is too large for memory, in a database of their own.
+// Keeps the records of a batch that is too large for memory, in a buffer and a database of their
+// own.
 //
-//   Add* --> Export: sorted table files --> Ingest: the store takes them all in one step
+//   changes, Set, Settle --> Export: sorted table files --> Ingest: the store takes them all at
+// once
 //
 // Until Ingest the store has nothing of them, so an abort or a crash only leaves a directory to
 // remove. One thread at a time.
@@ -11,13 +13,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "rocksdb/write_batch.h"
 #include "storage/mvcc/record_reader.h"
 #include "storage/mvcc/rocks_db.h"
+#include "storage/mvcc/table_files.h"
+#include "storage/mvcc/write_buffer.h"
 
 namespace keelson::storage {
 
@@ -29,37 +30,41 @@ class Spill {
   static void RemoveFiles(const RocksDb& store);
   ~Spill();
 
-  // `records` are encoded for the store. They replace earlier ones.
-  absl::Status Add(const rocksdb::WriteBatch& records);
+  // Takes the changes of keys. To this buffer, every key is new.
+  WriteBuffer* buffer() const { return buffer_.get(); }
+  // Takes a record of the other families. Without a `value`, it is a deletion.
+  using Value = std::optional<std::string_view>;
+  void Set(Family family, std::string_view key, Value value);
+  // Moves the records to the disk if they are many. `undo_bytes` is the size of all its history.
+  absl::Status Settle(uint64_t undo_bytes);
   // False if the disk lacks the room. The records then stay in memory, and only CopyTo is left.
   bool fits() const { return fits_; }
 
-  RecordReader reader() const { return {db_.get(), nullptr, &none_held_, 0}; }
-  // Decodes a value that an iterator of reader() shows. Returns nothing for a deletion.
-  using Value = std::optional<std::string_view>;
-  static Value Decode(Family family, std::string_view stored);
-  absl::Status ForEach(Family family,
-                       absl::FunctionRef<absl::Status(std::string_view key, Value)> visit) const;
+  // Valid until the next Settle.
+  RecordReader reader() const { return RecordReader(buffer_.get()); }
+  // Returns what Set was given, from the value that reader() shows.
+  static Value Decode(std::string_view stored);
+  absl::Status ForEach(Family family, RecordSink visit) const;
+  absl::Status ForEachChange(absl::FunctionRef<absl::Status(const HistoryRecord&)> visit) const;
 
-  absl::Status CopyTo(rocksdb::WriteBatch* out) const;
+  // Copies the changes and the attachments of leases.
+  absl::Status CopyTo(WriteBuffer* out) const;
   // Nothing can be read or added afterwards.
   absl::Status Export();
-  // REQUIRES: Export has succeeded, and the store's memtables are empty.
-  absl::Status Ingest();
+  // REQUIRES: Export has succeeded, and the store's buffer is empty.
+  absl::Status Ingest() { return tables_.Ingest(); }
 
  private:
-  Spill(RocksDb* store, uint64_t room) : store_(store), room_(room) {}
-  absl::Status Flush();
-  absl::Status ExportFamily(Family family);
+  Spill(RocksDb* store, uint64_t room);
+  absl::Status ExportUndo(RecordSink sink) const;
 
   RocksDb* const store_;
   const uint64_t room_;
-  const HeldVersions none_held_{0};
-  std::shared_ptr<RocksDb> db_;
-  uint64_t bytes_ = 0;
+  std::unique_ptr<WriteBuffer> buffer_;
   uint64_t flushed_bytes_ = 0;
+  uint64_t flushed_undo_bytes_ = 0;
   bool fits_ = true;
-  std::vector<rocksdb::IngestExternalFileArg> tables_;
+  TableFiles tables_;
 };
 
 }  // namespace keelson::storage

@@ -1,58 +1,48 @@
 #include "storage/mvcc/store_core.h"
 
+#include <algorithm>
 #include <utility>
 
-#include "base/try.h"
-#include "rocksdb/write_batch.h"
-#include "storage/mvcc/mutants.h"
-#include "storage/mvcc/record_reader.h"
+#include "storage/mvcc/view_state.h"
 
 namespace keelson::storage {
 
-absl::Status StoreCore::WriteHeld(uint64_t max_bytes) {
-  rocksdb::WriteBatch batch;
-  std::string value;
-  for (const VersionPtr& version : held->TakeSome(state.revision, max_bytes)) {
-    value.clear();
-    EncodeVersion(*version, &value);
-    batch.Put(db->family(kLatest), version->kv->key, value);
-  }
-  if (batch.Count() == 0 || kMutantHeldNotFlushed) return absl::OkStatus();
-  return db->Write(&batch);
+RecordReader StoreCore::reader() const {
+  return handed_over ? view->reader() : RecordReader(buffer.get(), state.revision);
 }
 
-absl::Status StoreCore::CompleteMemtables() {
-  KEELSON_TRY(WriteHeld(UINT64_MAX));
-  rocksdb::WriteBatch batch;
-  counts.Save(*db, state.applied.index.value(), db->retention().droppable_below(), &batch);
-  return db->Write(&batch);
+void StoreCore::SaveState(const StoreState& at, CountIndex::Sink meta) {
+  counts.Save(at.applied.index.value(), db->retention().droppable_below(), meta);
+  meta(kStateKey, EncodeState(at));
 }
 
-std::shared_ptr<HeldVersions> StoreCore::NoteFlush() {
-  unflushed_bytes = 0;
-  spared_bytes = 0;
+void StoreCore::CompleteGeneration() {
+  SaveState(state, [this](std::string_view key, std::optional<std::string> value) {
+    buffer->active().records->Set(kMeta, key, std::move(value));
+  });
+}
+
+void StoreCore::NoteCommit() {
+  // A commit that changes nothing counts, too, so that a flush lets its log go.
+  constexpr uint64_t kCommitBytes = 40;
+  const Generation& active = buffer->active();
+  const uint64_t present = active.newest_bytes + active.records->bytes();
+  const uint64_t history = state.undo_bytes - undo_bytes_at_flush;
+  const uint64_t objects = active.changes.size() + active.records->writes();
+  flush_bytes = present + std::min(history, state.undo_bytes - state.dropped_bytes);
+  *unflushed_bytes =
+      present + history + objects * kBufferOverheadBytes + ++unflushed_commits * kCommitBytes;
+}
+
+void StoreCore::NoteFlush() {
+  *unflushed_bytes = flush_bytes = unflushed_commits = 0;
   undo_bytes_at_flush = state.undo_bytes;
-  revision_at_flush = state.revision;
-  superseded_bytes = 0;
-  return std::exchange(held, std::make_shared<HeldVersions>(db->options().held_keys));
+  view = nullptr;  // It would keep the files as they were before.
 }
 
 void StoreCore::ResetGaps(int64_t revision) const {
   db->gaps(kLatest).Reset(revision);
   db->gaps(kLeaseKeys).Reset(revision);
-}
-
-absl::StatusOr<KeyValuePtr> StoreCore::GetNewest(std::string_view key) {
-  if (const RecentVersions::Slot* const slot = recent.Find(key)) return slot->version->kv;
-  auto version = RecordReader(db.get(), nullptr, held.get(), state.revision).ReadLatest(key);
-  if (!version.ok()) return version.status();
-  KeyValuePtr pair = *version == nullptr ? nullptr : (*version)->kv;
-  // Reading a few large values must not evict all other keys.
-  if (pair != nullptr && pair->value.size() <= db->options().recent_bytes / 64) {
-    recent.Note(key, *std::move(version));
-    recent.Forget();
-  }
-  return pair;
 }
 
 }  // namespace keelson::storage

@@ -81,7 +81,8 @@ class TableTail {
 
 class TableGuard : public rocksdb::FileSystemWrapper {
  public:
-  using FileSystemWrapper::FileSystemWrapper;
+  TableGuard(const std::shared_ptr<rocksdb::FileSystem>& fs, const std::atomic<bool>* keep_tables)
+      : FileSystemWrapper(fs), keep_tables_(keep_tables) {}
   const char* Name() const override { return "KeelsonTableGuard"; }
 
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
@@ -97,12 +98,22 @@ class TableGuard : public rocksdb::FileSystemWrapper {
     if (tail.IsSound() || !tail.read_status().ok()) return tail.read_status();
     return rocksdb::IOStatus::Corruption("the footer or the properties are damaged", path);
   }
+
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override {
+    if (*keep_tables_ && path.ends_with(".sst")) return rocksdb::IOStatus::OK();
+    return target()->DeleteFile(path, options, debug);
+  }
+
+ private:
+  const std::atomic<bool>* const keep_tables_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> GuardTables(const std::shared_ptr<rocksdb::FileSystem>& fs) {
-  return std::make_shared<TableGuard>(fs);
+std::shared_ptr<rocksdb::FileSystem> GuardTables(const std::shared_ptr<rocksdb::FileSystem>& fs,
+                                                 const std::atomic<bool>* keep_tables) {
+  return std::make_shared<TableGuard>(fs, keep_tables);
 }
 
 }  // namespace keelson::storage

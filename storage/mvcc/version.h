@@ -15,13 +15,13 @@
 // Values, safe on any thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
-#include <memory>
-#include <optional>
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
 #include "absl/status/statusor.h"
+#include "storage/mvcc/ref_ptr.h"
 #include "storage/mvcc/types.h"
 
 namespace keelson::storage {
@@ -34,18 +34,44 @@ struct Jump {
   bool operator==(const Jump&) const = default;
 };
 
-using Jumps = absl::InlinedVector<Jump, 2>;
+using Jumps = absl::InlinedVector<Jump, 16>;
 
-struct Version {
-  Revision mod;
-  KeyValuePtr kv;  // null: a tombstone, the key was deleted at `mod`
-  uint64_t depth = 1;
-  Jumps jumps;
+// Later than every change.
+inline constexpr Revision kNewest{INT64_MAX, INT64_MAX};
 
-  bool deleted() const { return kv == nullptr; }
+struct SharedPair : KeyValueRef {
+  mutable std::atomic<uint32_t> references{1};
 };
 
-using VersionPtr = std::shared_ptr<const Version>;
+// One allocation, made by codec.h: these fields, the key, and the record of "latest", which ends
+// with the value. A tombstone has only a key and a revision.
+struct Version : SharedPair {
+  uint32_t sub = 0;
+
+  Revision mod() const { return {mod_revision, sub}; }
+  std::string_view record() const { return {key.data() + key.size(), value.data() + value.size()}; }
+  bool deleted() const { return record().front() != 0; }
+};
+
+using VersionPtr = RefPtr<Version>;
+
+// Fetches the first `lines` cache lines of a version, which may be null.
+inline void FetchVersion(const Version* version, size_t lines) {
+  for (size_t line = 0; version != nullptr && line < lines; ++line)
+    __builtin_prefetch(reinterpret_cast<const char*>(version) + 64 * line);
+}
+
+inline bool IsLive(const VersionPtr& version) { return version != nullptr && !version->deleted(); }
+
+inline KeyValuePtr Shown(const VersionPtr& v) {
+  return std::make_shared<KeyValue>(KeyValue{std::string(v->key), std::string(v->value),
+                                             v->create_revision, v->mod_revision, v->version,
+                                             v->lease});
+}
+// Null for a tombstone.
+inline KeyValuePtr PairOf(VersionPtr version) {
+  return IsLive(version) ? Shown(std::move(version)) : nullptr;
+}
 
 // Depth and jumps of a version at `mod` that supersedes `parent` (may be null). What a store
 // compacted at `compact_revision` can no longer reach is forgotten.
@@ -58,16 +84,21 @@ ChainPosition PushVersion(const Version* parent, Revision mod, int64_t compact_r
 // Where superseded versions are read from.
 class UndoSource {
  public:
-  virtual ~UndoSource() = default;
   // The version that `superseded_by` superseded, null where the key did not exist before.
   // DataLoss where there is no such record or it belongs to another key.
-  virtual absl::StatusOr<VersionPtr> ReadUndo(Revision superseded_by, std::string_view key) = 0;
+  virtual absl::StatusOr<VersionPtr> ReadUndo(Revision superseded_by,
+                                              std::string_view key) const = 0;
+
+ protected:
+  ~UndoSource() = default;
 };
 
-// The newest version of `key` with mod <= `bound`, null where there is none. `newest` may be null.
+// The undo record to read next on the way from `version`, which is above `bound`, back to it.
+Revision StepBack(const Version& version, Revision bound);
+
+// The newest version of a key with mod <= `bound`, null where there is none. `newest` may be null.
 // REQUIRES: bound.main >= the compaction revision of the source.
-absl::StatusOr<VersionPtr> FindVersion(UndoSource& source, std::string_view key, VersionPtr newest,
-                                       Revision bound);
+absl::StatusOr<VersionPtr> FindVersion(const UndoSource& source, VersionPtr newest, Revision bound);
 
 // Logical bytes of a version or undo record besides key and value.
 inline constexpr uint64_t kRecordOverheadBytes = 48;

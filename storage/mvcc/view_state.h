@@ -15,7 +15,7 @@ namespace keelson::storage {
 
 class ViewState : public ReadView {
  public:
-  // Loop thread. Pins the state after the last commit. REQUIRES: no batch has written since.
+  // Loop thread. Pins the state after the last commit. REQUIRES: no batch is prepared.
   explicit ViewState(StoreCore& core);
   ~ViewState() override;
 
@@ -39,18 +39,16 @@ class ViewState : public ReadView {
   Timeline timeline() const override { return state_.timeline; }
   absl::StatusOr<Stamp> StampOf(int64_t revision) const override;
 
-  RecordReader reader() const {
-    return RecordReader(db_.get(), snapshot_, &held_.versions(), state_.revision);
-  }
+  const RecordReader& reader() const { return reader_; }
   LiveScan::Source ScanSource(Family family, int64_t revision) const;
-  const MvccOptions& options() const { return db_->options(); }
+  const MvccOptions& options() const { return buffer_->db().options(); }
 
  private:
-  const std::shared_ptr<RocksDb> db_;
+  const std::shared_ptr<WriteBuffer> buffer_;
+  const std::shared_ptr<const RecordLayer> layer_;
+  const RecordReader reader_;
   const StoreState state_;
   const std::shared_ptr<const CountTable> counts_;
-  const HeldVersions::Reader held_;
-  const rocksdb::Snapshot* const snapshot_;
 };
 
 using ViewStatePtr = std::shared_ptr<const ViewState>;

@@ -3,9 +3,9 @@ keelson_library(keelson_store_harness
   DEPS keelson_mvcc keelson_fs GTest::gtest GTest::gmock)
 
 keelson_test(mvcc_test
-  SRCS codec_test.cc count_index_test.cc disk_test.cc hot_keys_test.cc random_test.cc
-       large_batch_test.cc lease_keys_test.cc recent_versions_test.cc large_delete_test.cc store_test.cc table_guard_test.cc version_test.cc
-       former_keys_test.cc spill_test.cc
+  SRCS codec_test.cc count_index_test.cc disk_test.cc write_buffer_test.cc random_test.cc
+       large_batch_test.cc lease_keys_test.cc key_table_test.cc large_delete_test.cc store_test.cc table_guard_test.cc version_test.cc
+       former_keys_test.cc spill_test.cc flush_test.cc
   DEPS keelson_store_harness
   TIMEOUT 300)
 

@@ -4,65 +4,58 @@
 
 #include <algorithm>
 #include <random>
+#include <tuple>
 
 namespace keelson::storage {
 namespace {
 
-Version SampleVersion(bool deleted) {
-  Version version;
-  version.mod = {1234567, 8};
-  version.depth = 77;
-  version.jumps = {{{1234567, 8}, {1234000, 0}, 70}, {{900, 1}, {800, 0}, 3}};
-  if (deleted) return version;
-  auto kv = std::make_shared<KeyValue>();
-  kv->key = "key";
-  kv->value = std::string("va\0lue", 6);
-  kv->create_revision = 5;
-  kv->mod_revision = 1234567;
-  kv->version = 77;
-  kv->lease = INT64_MAX;
-  version.kv = std::move(kv);
-  return version;
+const ChainPosition kPosition{77, {{{1234567, 8}, {1234000, 0}, 70}, {{900, 1}, {800, 0}, 3}}};
+
+VersionPtr SampleVersion(bool deleted) {
+  if (deleted) return MakeTombstone("key", {1234567, 8}, kPosition);
+  const KeyValue pair{"key", std::string("va\0lue", 6), 5, 1234567, 77, INT64_MAX};
+  return MakeVersion(KeyValueRef(pair), 8, kPosition);
 }
 
-void ExpectEqual(const Version& a, const Version& b) {
-  EXPECT_EQ(a.mod, b.mod);
-  ASSERT_EQ(a.deleted(), b.deleted());
-  if (!a.deleted()) {
-    EXPECT_EQ(*a.kv, *b.kv);
-  }
+auto FieldsOf(const Version& one) {
+  return std::tuple(one.mod(), one.deleted(), one.key, one.value, one.create_revision, one.version,
+                    one.lease);
+}
+
+ChainPosition PositionOf(const Version& version) {
+  ChainPosition position;
+  ReadPosition(version, SIZE_MAX, &position);
+  return position;
 }
 
 TEST(MvccCodecTest, VersionsComeBackAsTheyWere) {
   for (bool deleted : {false, true}) {
-    const Version version = SampleVersion(deleted);
-    std::string bytes;
-    EncodeVersion(version, &bytes);
-    Version decoded;
-    ASSERT_TRUE(DecodeVersion(bytes, "key", &decoded));
-    ExpectEqual(decoded, version);
-    EXPECT_EQ(decoded.depth, version.depth);
-    EXPECT_EQ(decoded.jumps, version.jumps);
+    const VersionPtr version = SampleVersion(deleted);
+    const VersionPtr decoded = DecodeVersion(version->record(), "key");
+    ASSERT_NE(decoded, nullptr);
+    EXPECT_EQ(FieldsOf(*decoded), FieldsOf(*version));
+    EXPECT_EQ(PositionOf(*decoded).depth, kPosition.depth);
+    EXPECT_EQ(PositionOf(*decoded).jumps, kPosition.jumps);
     VersionHead head;
-    ASSERT_TRUE(DecodeVersionHead(bytes, &head));
-    EXPECT_EQ(head.mod, version.mod);
+    ASSERT_TRUE(DecodeVersionHead(version->record(), &head));
+    EXPECT_EQ(head.mod, version->mod());
     EXPECT_EQ(head.deleted, deleted);
   }
 }
 
 TEST(MvccCodecTest, UndoRecordsKeepTheNearestJumpOnly) {
-  const Version version = SampleVersion(false);
+  const VersionPtr version = SampleVersion(false);
   std::string bytes;
-  EncodeUndo(true, 4711, "key", &version, &bytes);
-  UndoRecord record;
-  ASSERT_TRUE(DecodeUndo(bytes, &record));
-  EXPECT_TRUE(record.change_deleted);
-  EXPECT_EQ(record.bytes_before, 4711u);
-  EXPECT_EQ(record.key, "key");
-  ASSERT_TRUE(record.previous.has_value());
-  ExpectEqual(*record.previous, version);
-  ASSERT_EQ(record.previous->jumps.size(), 1u);
-  EXPECT_EQ(record.previous->jumps[0], version.jumps[0]);
+  EncodeUndo({.change_deleted = true, .bytes_before = 4711, .key = "key"}, version.get(), &bytes);
+  UndoHead head;
+  VersionPtr previous;
+  ASSERT_TRUE(DecodeUndo(bytes, &head, &previous));
+  EXPECT_TRUE(head.change_deleted);
+  EXPECT_EQ(head.bytes_before, 4711u);
+  EXPECT_EQ(head.key, "key");
+  ASSERT_NE(previous, nullptr);
+  EXPECT_EQ(FieldsOf(*previous), FieldsOf(*version));
+  EXPECT_EQ(PositionOf(*previous).jumps, Jumps{kPosition.jumps[0]});
 }
 
 TEST(MvccCodecTest, ByteOrderOfUndoKeysIsRevisionOrder) {
@@ -95,30 +88,27 @@ TEST(MvccCodecTest, StateComesBackAndANewerFormatIsNamed) {
 }
 
 TEST(MvccCodecTest, CutOrRandomBytesAreRefusedOrDecodedButNeverReadBeyond) {
-  std::string version_bytes, undo_bytes;
-  EncodeVersion(SampleVersion(true), &version_bytes);
-  const Version sample = SampleVersion(true);
-  EncodeUndo(false, 9, "key", &sample, &undo_bytes);
-  for (size_t i = 0; i < version_bytes.size(); ++i) {
-    Version version;
-    EXPECT_FALSE(DecodeVersion(version_bytes.substr(0, i), "key", &version)) << i;
+  const VersionPtr sample = SampleVersion(true);
+  std::string undo_bytes;
+  EncodeUndo({.bytes_before = 9, .key = "key"}, sample.get(), &undo_bytes);
+  for (size_t i = 0; i < sample->record().size(); ++i) {
+    EXPECT_FALSE(DecodeVersion(std::string(sample->record().substr(0, i)), "key")) << i;
   }
+  UndoHead undo;
+  VersionPtr previous;
   for (size_t i = 0; i < undo_bytes.size(); ++i) {
-    UndoRecord record;
-    EXPECT_FALSE(DecodeUndo(undo_bytes.substr(0, i), &record)) << i;
+    EXPECT_FALSE(DecodeUndo(undo_bytes.substr(0, i), &undo, &previous)) << i;
   }
   std::mt19937_64 random(7);
   for (int i = 0; i < 20000; ++i) {
     std::string bytes(random() % 40, '\0');
     for (char& c : bytes) c = static_cast<char>(random() % 5 == 0 ? random() : random() % 4);
-    Version version;
     VersionHead head;
-    UndoRecord record;
     StoreState state;
     uint32_t format = 0;
-    DecodeVersion(bytes, "k", &version);
+    DecodeVersion(bytes, "k");
     DecodeVersionHead(bytes, &head);
-    DecodeUndo(bytes, &record);
+    DecodeUndo(bytes, &undo, &previous);
     DecodeState(bytes, &state, &format);
   }
 }

@@ -6,7 +6,6 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "rocksdb/write_batch.h"
 #include "storage/mvcc/codec.h"
 #include "tests/mvcc/store_harness.h"
 
@@ -21,19 +20,23 @@ class CountIndexTest : public ::testing::Test {
     store_.Close();
     auto db = RocksDb::Open(store_.options(), /*read_only=*/false);
     EXPECT_TRUE(db.ok()) << db.status();
-    db_ = *std::move(db);
+    buffer_ = std::make_unique<WriteBuffer>(*std::move(db));
+  }
+
+  RecordReader reader() const { return RecordReader(buffer_.get()); }
+
+  void Save(uint64_t applied, int64_t droppable_below) {
+    index_.Save(applied, droppable_below,
+                [this](std::string_view key, std::optional<std::string> value) {
+                  buffer_->active().records->Set(kMeta, key, std::move(value));
+                });
   }
 
   void Set(const std::string& key, bool exists) {
     if (keys_.contains(key) == exists) return;
-    Version version;
-    version.mod = {++revision_, 0};
-    if (exists) version.kv = std::make_shared<KeyValue>(KeyValue{key, "v", 1, revision_, 1, 0});
-    std::string bytes;
-    EncodeVersion(version, &bytes);
-    rocksdb::WriteBatch batch;
-    batch.Put(db_->family(kLatest), key, bytes);
-    ASSERT_EQ(db_->Write(&batch), absl::OkStatus());
+    const KeyValue pair{key, "v", 1, ++revision_, 1, 0};
+    buffer_->TakeOver(exists ? MakeVersion(KeyValueRef(pair), 0, {})
+                             : MakeTombstone(key, {revision_, 0}, {}));
     index_.Add(key, exists ? 1 : -1, revision_);
     records_.insert(key);
     if (exists) {
@@ -41,14 +44,14 @@ class CountIndexTest : public ::testing::Test {
     } else {
       keys_.erase(key);
     }
-    ASSERT_EQ(index_.Balance(*db_, 8), absl::OkStatus());
+    ASSERT_EQ(index_.Balance(reader(), 8), absl::OkStatus());
   }
 
   void Check(CountIndex& index, const KeyRange& range) {
     const auto table = index.Publish();
     int64_t expected = 0;
     for (const std::string& key : keys_) expected += range.Contains(key) ? 1 : 0;
-    auto count = CountKeys(*db_, {}, *table, revision_, range);
+    auto count = CountKeys(reader(), *table, revision_, range);
     ASSERT_TRUE(count.ok()) << count.status();
     EXPECT_EQ(*count, expected);
     int64_t read = 0;
@@ -70,7 +73,7 @@ class CountIndexTest : public ::testing::Test {
 
   std::mt19937_64 random_{11};
   StoreHarness store_;
-  std::shared_ptr<RocksDb> db_;
+  std::unique_ptr<WriteBuffer> buffer_;
   CountIndex index_;
   std::set<std::string> keys_;
   std::set<std::string> records_;  // tombstones too: nothing removes them here
@@ -92,10 +95,9 @@ TEST_F(CountIndexTest, KeysInAscendingOrderAreSplitToo) {
   CheckSome(index_);
   for (int i = 0; i < 1000; ++i) Set(absl::StrCat(100000 + i), false);
   CheckSome(index_);
-  rocksdb::WriteBatch batch;
-  index_.Save(*db_, 1, revision_ - 1, &batch);
+  Save(1, revision_ - 1);
   EXPECT_GE(index_.buckets(), 2u) << "tombstones may still be there";
-  index_.Save(*db_, 1, revision_, &batch);
+  Save(1, revision_);
   EXPECT_EQ(index_.buckets(), 1u) << "empty buckets are joined";
 }
 
@@ -103,16 +105,14 @@ TEST_F(CountIndexTest, ASavedIndexIsLoadedAndOneOfAnotherStateIsCountedAnew) {
   for (int i = 0; i < 500; ++i) Set(RandomKey(), true);
   for (uint64_t applied : {7, 8, 9}) {
     for (int i = 0; i < 100; ++i) Set(RandomKey(), random_() % 2 == 0);
-    rocksdb::WriteBatch batch;
-    index_.Save(*db_, applied, -1, &batch);
-    ASSERT_EQ(db_->Write(&batch), absl::OkStatus());
+    Save(applied, -1);
     CountIndex loaded(kBucket);
-    ASSERT_EQ(loaded.Load(*db_, applied, revision_), absl::OkStatus());
+    ASSERT_EQ(loaded.Load(reader(), applied, revision_), absl::OkStatus());
     EXPECT_EQ(loaded.rebuilds(), 0u);
     EXPECT_EQ(loaded.buckets(), index_.buckets());
     CheckSome(loaded);
     CountIndex rebuilt(kBucket);
-    ASSERT_EQ(rebuilt.Load(*db_, applied + 100, revision_), absl::OkStatus());
+    ASSERT_EQ(rebuilt.Load(reader(), applied + 100, revision_), absl::OkStatus());
     EXPECT_EQ(rebuilt.rebuilds(), 1u);
     CheckSome(rebuilt);
   }

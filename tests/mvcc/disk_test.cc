@@ -14,6 +14,7 @@
 #include "storage/mvcc/manifest_tail.h"
 #include "storage/mvcc/rocks_db.h"
 #include "storage/mvcc/rocks_fs.h"
+#include "storage/mvcc/table_files.h"
 #include "tests/mvcc/store_harness.h"
 
 namespace keelson::storage {
@@ -307,16 +308,11 @@ TEST(MvccDiskTest, ANewerFormatIsRefusedWithAdvice) {
   {
     auto db = RocksDb::Open(store.options(), /*read_only=*/false);
     ASSERT_TRUE(db.ok()) << db.status();
-    rocksdb::WriteBatch batch;
     std::string state = EncodeState({});
     state[0] = static_cast<char>(kFormatVersion + 1);
-    batch.Put((*db)->family(kMeta), ToSlice(kStateKey), state);
-    ASSERT_EQ((*db)->Write(&batch), absl::OkStatus());
-    rocksdb::FlushOptions flush;
-    flush.wait = false;
-    flush.allow_write_stall = true;
-    ASSERT_TRUE((*db)->db().Flush(flush, (*db)->families()).ok());
-    (*db)->env().RunFlushes();
+    TableFiles files(db->get(), store.options().dir);
+    ASSERT_TRUE(files.Write(kMeta, [&](RecordSink sink) { return sink(kStateKey, state); }).ok());
+    ASSERT_EQ(files.Ingest(), absl::OkStatus());
   }
   auto opened = MvccStore::Open(store.options());
   EXPECT_TRUE(absl::IsFailedPrecondition(opened.status())) << opened.status();

@@ -19,6 +19,7 @@ class FormerKeysTest : public ::testing::Test {
   FormerKeysTest() {
     store_.Put("lock/5", "v", kHolder);
     for (int i = 0; i < kFormer; ++i) ComeAndGo();
+    EXPECT_EQ(store_.Flush(), absl::OkStatus());
   }
 
   void ComeAndGo() {
@@ -66,7 +67,6 @@ TEST_F(FormerKeysTest, ReadsStayCheapWhileKeysComeAndGoAndAfterACompaction) {
 }
 
 TEST_F(FormerKeysTest, TheFirstRangeAfterARestartIsCheap) {
-  ASSERT_EQ(store_.Flush(), absl::OkStatus());
   store_.Open();
   EXPECT_LT(Comparisons([this] { EXPECT_EQ(List(*store_->View()), 1u); }), kFew);
 }

@@ -23,8 +23,9 @@ TEST(LargeBatchTest, EveryKindOfLongRequestEndsAtTheLimitAndLeavesNothing) {
       [](ApplyBatch& batch) { return batch.DeleteRange(KeyRange::All()).status(); },
       [](ApplyBatch& batch) { return batch.LeaseKeys(7).status(); },
       [](ApplyBatch& batch) {
-        for (int i = 0; i < 500; ++i) EXPECT_TRUE(batch.Get("same").ok());
-        return batch.CheckWork();
+        absl::Status status;
+        for (int i = 0; i < 500 && status.ok(); ++i) status = batch.Get("same").status();
+        return status;
       },
       [](ApplyBatch& batch) {
         absl::Status status;

@@ -6,6 +6,7 @@
 
 #include <cstdlib>
 #include <deque>
+#include <utility>
 
 #include "storage/fs/faulty_fs.h"
 #include "tests/mvcc/requests.h"
@@ -32,6 +33,7 @@ class World {
       if (random_() % 12 == 0) ApplySpilling();
       switch (random_() % 10) {
         case 0:
+          RunJob(std::move(flush_));
           RunJob(StartFlush());
           break;
         case 1:
@@ -48,10 +50,10 @@ class World {
           if (random_() % 3 == 0) PowerFails();
           break;
         case 5:
-          held_.clear();  // while no view lives, hot keys are held back from RocksDB
+          held_.clear();
           break;
         case 6:
-          EXPECT_EQ(store_->PrepareFlush().status(), absl::OkStatus());
+          if (flush_ == nullptr) flush_ = StartFlush();
           break;
         default:
           ExpectSame(*store_, model_, random_, space_);
@@ -79,7 +81,6 @@ class World {
     options.block_bytes = 512;
     options.compact_at_l0_files = 2;
     options.count_bucket_keys = 8;
-    options.held_keys = 30;
     options.gap_records = 1 + random_() % 3;
     options.gap_bytes = uint64_t{1024} << random_() % 10;
     options.spill_bytes = 1 + random_() % 5000;
@@ -99,7 +100,7 @@ class World {
   void RunJob(std::unique_ptr<BackgroundJob> job) {
     if (job == nullptr) return;
     const bool fails = random_() % 6 == 0;
-    if (fails) fs_.CutPowerAfter(random_() % 12);
+    if (fails) fs_.CutPowerAfter(random_() % 60);
     const absl::Status status = job->Run();
     job.reset();
     if (!fails) {
@@ -108,14 +109,21 @@ class World {
     if (fails) PowerFails();
   }
 
+  void EndFlush() {
+    if (flush_ == nullptr) return;
+    EXPECT_EQ(std::exchange(flush_, nullptr)->Run(), absl::OkStatus());
+  }
+
   void ApplyRandom() {
     auto batch = store_->NewBatch();
     const uint64_t requests = 1 + random_() % 30;
-    std::string configuration;
+    const Model before = model_;
     for (uint64_t i = 0; i < requests; ++i) {
       log_.push_back(RandomRequest(random_, space_, model_));
       Execute(log_.back(), *batch, &model_);
+      if (random_() % 50 == 0) EndFlush();
     }
+    if (random_() % 4 == 0) ExpectSame(*store_->View(), before, random_, space_, {5, 1});
     Commit(*batch, log_.size());
     EXPECT_EQ(store_->revision(), model_.revision());
   }
@@ -135,7 +143,8 @@ class World {
     const bool fails = random_() % 8 == 0;
     absl::Status status =
         batch->Prepare({raft::Term(1), raft::Index(log_.size())}, std::to_string(log_.size() / 10));
-    if (fails) fs_.CutPowerAfter(random_() % 50);
+    EndFlush();
+    if (fails) fs_.CutPowerAfter(random_() % 120);
     if (status.ok() && batch->needs_ingest()) status = batch->Ingest();
     if (fails) {
       batch.reset();
@@ -156,6 +165,7 @@ class World {
 
   void PowerFails() {
     held_.clear();
+    flush_ = nullptr;
     auto flushed = store_->flushed_applied();
     if (!fs_.power_is_cut()) fs_.CutPowerAfter(0);
     store_.reset();
@@ -208,6 +218,7 @@ class World {
   Model model_;
   std::deque<Held> held_;
   std::unique_ptr<MvccStore> store_;
+  std::unique_ptr<BackgroundJob> flush_;  // has begun, and ends some requests later
 };
 
 TEST(MvccModelTest, TheStoreAnswersLikeTheModelThroughCrashesAndCompactions) {

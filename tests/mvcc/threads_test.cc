@@ -36,9 +36,23 @@ class Published {
   ReadViewPtr view_;
 };
 
+// Each put raises the revision and the version of one key, so an outdated pair shows in the sum.
+void CheckVersions(const ReadView& view) {
+  int64_t listed = 0;
+  const auto add = [&listed](const KeyValueRef& pair) { listed += pair.version; };
+  ASSERT_TRUE(view.Range(KeyRange::All()).value()->Visit({0, 0, 0}, add).ok());
+  ASSERT_EQ(listed, view.revision() - 1);
+  int64_t read = 0;
+  for (int i = 0; i < kKeys; ++i) {
+    if (const KeyValuePtr pair = view.Get(absl::StrCat("k", i)).value()) read += pair->version;
+  }
+  ASSERT_EQ(read, listed);
+}
+
 // Each commit puts the number of the commit into kPutsPerCommit keys: whoever sees revision r of a
 // view finds in each key the number that belongs to its mod_revision.
 void CheckView(const ReadView& view) {
+  CheckVersions(view);
   auto cursor = view.Range(KeyRange::All(), {std::max<int64_t>(view.compact_revision(), 1), false});
   ASSERT_TRUE(cursor.ok()) << cursor.status();
   std::vector<KeyValuePtr> pairs;
@@ -66,6 +80,7 @@ class Writer {
     options.file_bytes = 64 << 10;
     options.compact_at_l0_files = 2;
     options.count_bucket_keys = 16;
+    options.recent_bytes = 16 << 10;
     store_ = MvccStore::Open(options).value();
   }
 
@@ -76,6 +91,9 @@ class Writer {
       const std::string key = absl::StrCat("k", random_() % kKeys);
       ASSERT_TRUE(batch->Put(key, absl::StrCat("at ", store_->revision() + 1 + i), 0).ok());
       batch->EndRequest();
+      batch->BeginRequest();
+      ASSERT_TRUE(batch->Put(absl::StrCat("k", random_() % kKeys), "aborted", 0).ok());
+      batch->AbortRequest();
     }
     ASSERT_TRUE(batch->Commit({raft::Term(1), store_->applied().index.Next()}).ok());
   }
@@ -141,7 +159,7 @@ TEST(MvccThreadsTest, ReadersSeeWholeStatesWhileTheStoreIsWrittenFlushedAndCompa
   std::filesystem::remove_all(dir);
 }
 
-// Hot keys are held back only while no view lives, and here the last one ends on another thread.
+// Here the last view ends on another thread.
 TEST(MvccThreadsTest, ViewsThatComeAndGoSeeWholeStatesOfHotKeys) {
   const std::string dir = testing::TempDir() + "/keelson_mvcc_hot_keys";
   std::filesystem::remove_all(dir);

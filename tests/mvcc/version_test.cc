@@ -12,45 +12,41 @@ namespace keelson::storage {
 namespace {
 
 // A chain of `length` versions at revisions step, 2*step, ..., each stored as the codec stores it.
-class Chain : public UndoSource {
+class Chain final : public UndoSource {
  public:
   explicit Chain(int64_t step) : step_(step) {}
 
   void Push(int64_t compact_revision = -1) {
-    auto version = std::make_shared<Version>();
-    version->mod = {(++length_) * step_, 0};
-    auto kv = std::make_shared<KeyValue>();
-    kv->key = "k";
-    kv->mod_revision = version->mod.main;
-    version->kv = std::move(kv);
-    ChainPosition position = PushVersion(newest_.get(), version->mod, compact_revision);
-    version->depth = position.depth;
-    version->jumps = position.jumps;
-    EncodeUndo(false, 0, "k", newest_.get(), &undo_[version->mod]);
-    newest_ = std::move(version);
-    max_jumps_ = std::max(max_jumps_, newest_->jumps.size());
+    KeyValueRef pair;
+    pair.key = "k";
+    pair.mod_revision = (++length_) * step_;
+    const Revision mod{pair.mod_revision, 0};
+    const ChainPosition position = PushVersion(newest_.get(), mod, compact_revision);
+    EncodeUndo({.key = "k"}, newest_.get(), &undo_[mod]);
+    newest_ = MakeVersion(pair, 0, position);
+    max_jumps_ = std::max(max_jumps_, position.jumps.size());
   }
 
-  absl::StatusOr<VersionPtr> ReadUndo(Revision at, std::string_view key) override {
+  absl::StatusOr<VersionPtr> ReadUndo(Revision at, std::string_view key) const override {
     ++reads;
-    UndoRecord record;
-    if (!undo_.contains(at) || !DecodeUndo(undo_[at], &record) || record.key != key) {
+    UndoHead head;
+    VersionPtr previous;
+    if (!undo_.contains(at) || !DecodeUndo(undo_.at(at), &head, &previous) || head.key != key) {
       return absl::DataLossError("missing");
     }
-    if (!record.previous) return VersionPtr();
-    return std::make_shared<Version>(*record.previous);
+    return previous;
   }
 
   // Revision of the version that a read at `bound` finds, 0 for none.
   int64_t Find(int64_t bound) {
-    auto found = FindVersion(*this, "k", newest_, {bound, INT64_MAX});
+    auto found = FindVersion(*this, newest_, {bound, INT64_MAX});
     EXPECT_TRUE(found.ok()) << found.status() << " at " << bound;
-    return found.ok() && *found ? (*found)->mod.main : 0;
+    return found.ok() && *found ? (*found)->mod_revision : 0;
   }
 
   void DropBelow(int64_t revision) { undo_.erase(undo_.begin(), undo_.lower_bound({revision, 0})); }
 
-  int reads = 0;
+  mutable int reads = 0;
   int64_t length() const { return length_; }
   size_t max_jumps() const { return max_jumps_; }
 
@@ -91,12 +87,11 @@ TEST(VersionChainTest, ReadsAtOrAboveTheCompactionRevisionNeverTouchDroppedRecor
 }
 
 TEST(VersionChainTest, AFullyCompactedChainBeginsAnew) {
-  Version parent;
-  parent.mod = {50, 2};
+  ChainPosition parent;
   parent.depth = 1'000'000;
   for (int i = 0; i < 20; ++i)
     parent.jumps.push_back({{49 - i, 0}, {48 - i, 0}, 20u - static_cast<uint64_t>(i)});
-  ChainPosition position = PushVersion(&parent, {60, 0}, 50);
+  ChainPosition position = PushVersion(MakeTombstone("k", {50, 2}, parent).get(), {60, 0}, 50);
   EXPECT_EQ(position.depth, 2u);
   ASSERT_EQ(position.jumps.size(), 1u);
   EXPECT_EQ(position.jumps[0], (Jump{{60, 0}, {50, 2}, 1}));

@@ -14,7 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "client/keelson/client.h"
-#include "storage/mvcc/rocks_db.h"
+#include "storage/mvcc/table_files.h"
 #include "tests/harness/test_cluster.h"
 #include "tests/harness/wait_until.h"
 #include "tests/process/load_writer.h"
@@ -73,16 +73,12 @@ class CorruptionTest : public ::testing::Test {
     options.dir = fs::path(BiggestTable()).parent_path().string();
     const auto db = storage::RocksDb::Open(options, /*read_only=*/false);
     ASSERT_TRUE(db.ok()) << db.status();
-    auto record = (*db)->Get(rocksdb::ReadOptions(), storage::kLatest, key);
+    auto record = (*db)->Get(storage::kLatest, key);
     ASSERT_TRUE(record.ok() && record->has_value());
     (*record)->back() = 'w';
-    rocksdb::WriteBatch batch;
-    ASSERT_TRUE(batch.Put((*db)->family(storage::kLatest), key, **record).ok());
-    ASSERT_TRUE((*db)->Write(&batch).ok());
-    rocksdb::FlushOptions flush;
-    flush.wait = false;
-    ASSERT_TRUE((*db)->db().Flush(flush, (*db)->families()).ok());
-    (*db)->env().RunFlushes();
+    storage::TableFiles files(db->get(), options.dir);
+    ASSERT_TRUE(files.Write(storage::kLatest, [&](auto sink) { return sink(key, *record); }).ok());
+    ASSERT_TRUE(files.Ingest().ok());
   }
 
   void ExpectRepair(absl::Time since) {

@@ -1,4 +1,4 @@
-// Keys that are overwritten again and again reach RocksDB once, before a flush. No reader can tell.
+// No reader can tell what is in the write buffer and what is in the files.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -17,10 +17,9 @@ std::vector<std::string> ValuesIn(const ReadView& view, int64_t revision = 0) {
   return values;
 }
 
-// "a" is held back, and RocksDB has its first value only.
-class HotKeysTest : public ::testing::Test {
+class WriteBufferTest : public ::testing::Test {
  protected:
-  HotKeysTest() {
+  WriteBufferTest() {
     first_ = store_.Put("a", "1");
     store_.Put("b", "cold");
     store_.Put("a", "2");
@@ -30,13 +29,13 @@ class HotKeysTest : public ::testing::Test {
   int64_t first_ = 0;
 };
 
-TEST_F(HotKeysTest, OverwritingAddsToWhatIsUnflushedOnlyTheHistory) {
+TEST_F(WriteBufferTest, OverwritingAddsToWhatIsUnflushedOnlyTheHistory) {
   const uint64_t before = store_->unflushed_bytes();
   for (int i = 0; i < 100; ++i) store_.Put("a", std::string(10'000, 'x'));
   EXPECT_NEAR(static_cast<double>(store_->unflushed_bytes() - before), 1'000'000, 20'000);
 }
 
-TEST_F(HotKeysTest, GetsRangesAndHistoryShowTheNewestValue) {
+TEST_F(WriteBufferTest, GetsRangesAndHistoryShowTheNewestValue) {
   EXPECT_EQ(store_.Value("a"), "3");
   EXPECT_THAT(ValuesIn(*store_->View()), ElementsAre("3", "cold"));
   EXPECT_THAT(ValuesIn(*store_->View(), first_), ElementsAre("1"));
@@ -44,7 +43,7 @@ TEST_F(HotKeysTest, GetsRangesAndHistoryShowTheNewestValue) {
   EXPECT_EQ(store_->NewBatch()->Range(KeyRange::All()).value().front()->value, "3");
 }
 
-TEST_F(HotKeysTest, AViewKeepsItsValueOverWritesAndAFlush) {
+TEST_F(WriteBufferTest, AViewKeepsItsValueOverWritesAndAFlush) {
   const ReadViewPtr view = store_->View();
   store_.Put("a", "4");
   EXPECT_THAT(ValuesIn(*store_->View()), ElementsAre("4", "cold"));
@@ -53,7 +52,7 @@ TEST_F(HotKeysTest, AViewKeepsItsValueOverWritesAndAFlush) {
   EXPECT_THAT(ValuesIn(*view), ElementsAre("3", "cold"));
 }
 
-TEST_F(HotKeysTest, AGetSeesTheWriteOfAnotherThreadOnlyAfterItIsPublished) {
+TEST_F(WriteBufferTest, AGetSeesTheWriteOfAnotherThreadOnlyAfterItIsPublished) {
   auto batch = store_->NewBatch();
   batch->HandOver();
   batch->BeginRequest();
@@ -66,7 +65,7 @@ TEST_F(HotKeysTest, AGetSeesTheWriteOfAnotherThreadOnlyAfterItIsPublished) {
   EXPECT_EQ(store_->GetNewest("a").value()->value, "4");
 }
 
-TEST_F(HotKeysTest, AKeyThatAGetHasCachedFollowsLaterPutsAndDeletes) {
+TEST_F(WriteBufferTest, AKeyThatAGetHasCachedFollowsLaterPutsAndDeletes) {
   ASSERT_EQ(store_.Flush(), absl::OkStatus());
   store_.PowerLoss();
   EXPECT_EQ(store_->GetNewest("b").value()->value, "cold");
@@ -76,13 +75,13 @@ TEST_F(HotKeysTest, AKeyThatAGetHasCachedFollowsLaterPutsAndDeletes) {
   EXPECT_EQ(store_->GetNewest("b").value(), nullptr);
 }
 
-TEST_F(HotKeysTest, AFlushMakesTheNewestValueDurable) {
+TEST_F(WriteBufferTest, AFlushMakesTheNewestValueDurable) {
   ASSERT_EQ(store_.Flush(), absl::OkStatus());
   store_.PowerLoss();
   EXPECT_EQ(store_.Value("a"), "3");
 }
 
-TEST_F(HotKeysTest, AFlushDoesNotBringADeletedKeyBack) {
+TEST_F(WriteBufferTest, AFlushDoesNotBringADeletedKeyBack) {
   store_.Delete("a");
   EXPECT_EQ(store_.Value("a"), "-");
   ASSERT_EQ(store_.Flush(), absl::OkStatus());
@@ -90,32 +89,51 @@ TEST_F(HotKeysTest, AFlushDoesNotBringADeletedKeyBack) {
   EXPECT_EQ(store_.Value("a"), "-");
 }
 
-TEST_F(HotKeysTest, WhatIsWrittenAfterAFlushWasPreparedIsInThatFlush) {
-  const ReadViewPtr before = store_->View();
-  ASSERT_TRUE(store_->PrepareFlush().value());
-  EXPECT_THAT(ValuesIn(*before), ElementsAre("3", "cold"));
-  store_.Put("a", "4");
+TEST_F(WriteBufferTest, AViewFindsAKeyThatWasDeletedCompactedAndCreatedAgain) {
+  const ReadViewPtr view = store_->View();
+  store_.Compact(store_.Delete("a"));
+  store_.Put("a", "again");
+  for (int round = 0; round < 2; ++round, store_.Settle()) {
+    EXPECT_THAT(ValuesIn(*view), ElementsAre("3", "cold"));
+    EXPECT_EQ(view->Get("a").value()->value, "3");
+  }
+}
+
+TEST_F(WriteBufferTest, ARangeMissesNothingWhenAFlushEndsInTheMiddleOfIt) {
+  store_.PutMany("k", 100, "v");
+  const auto flush = store_->StartFlush().value();
+  int seen = 0;
+  const auto count = [&](const KeyValueRef&) {
+    if (++seen != 2) return;
+    EXPECT_EQ(flush->Run(), absl::OkStatus());
+  };
+  ASSERT_TRUE(store_->View()->Range(KeyRange::All()).value()->Visit({0, 0, 0}, count).ok());
+  EXPECT_EQ(seen, 102);
+}
+
+TEST_F(WriteBufferTest, AViewKeepsNoVersionInMemoryBeyondItsFlush) {
+  const ReadViewPtr view = store_->View();
   ASSERT_EQ(store_.Flush(), absl::OkStatus());
-  EXPECT_THAT(ValuesIn(*store_->View()), ElementsAre("4", "cold"));
+  store_.Put("c", "later");
+  EXPECT_EQ(store_->FindRecent("b"), nullptr) << "it was created and never used";
+  EXPECT_EQ(view->Get("b").value()->value, "cold");
+  EXPECT_NE(store_->FindRecent("b"), nullptr) << "the read of a view fills the cache";
 }
 
-TEST(HotKeysLimitTest, KeysBeyondTheLimitAreWrittenAtOnce) {
-  StoreHarness store;
-  store.options().held_keys = 10;
-  store.Open();
-  for (int i = 0; i < 2; ++i) store.PutMany("early", 10, "v");
-  const uint64_t before = store->unflushed_bytes();
-  for (int i = 0; i < 100; ++i) store.Put("late", std::string(10'000, 'x'));
-  EXPECT_GT(store->unflushed_bytes() - before, 1'900'000U);
-}
-
-// RocksDB flushes by itself at a gigabyte, and would leave out what is held.
-TEST(HotKeysLimitTest, NothingIsHeldOnceAnEighthOfAMemtableIsUnflushed) {
-  StoreHarness store;
-  for (int i = 0; i < 2; ++i) store.PutMany("k", 5000, "v");
-  store.PutMany("large", 130, std::string(1 << 20, 'x'));
-  store.PutMany("k", 5000, "w");
-  EXPECT_TRUE(store->PrepareFlush().value()) << "so many keys would take several calls";
+TEST_F(WriteBufferTest, OnlyTheOldestViewsLoseTheirLeasesWhenAllTogetherHoldTooMuch) {
+  store_.Put("leased", "v", 7);
+  std::vector<ReadViewPtr> views;
+  for (int round = 0; round < 8; ++round) {
+    auto batch = store_->NewBatch();
+    batch->PutMeta("large", std::string(16 << 20, 'x'));
+    ASSERT_TRUE(batch->Commit(store_->applied()).ok());
+    batch = nullptr;
+    views.push_back(store_->View());
+    ASSERT_EQ(store_.Flush(), absl::OkStatus());
+  }
+  EXPECT_TRUE(absl::IsUnavailable(views[0]->LeaseKeys(7)->Visit({}, [](std::string_view) {})));
+  EXPECT_THAT(ValuesIn(*views[0]), ElementsAre("3", "cold", "v"));
+  EXPECT_THAT(KeysOfLease(*views[4], 7), ElementsAre("leased"));
 }
 
 }  // namespace

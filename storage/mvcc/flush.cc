@@ -1,0 +1,88 @@
+#include "storage/mvcc/flush.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/try.h"
+#include "storage/mvcc/mutants.h"
+#include "storage/mvcc/table_files.h"
+
+namespace keelson::storage {
+namespace {
+
+// Versions lie scattered in memory, so each loop fetches one that it needs soon.
+constexpr size_t kFetchAhead = 8;
+
+absl::Status WriteLatest(const std::vector<VersionPtr>& newest, RecordSink sink) {
+  // The sort compares copies of the keys, which lie side by side.
+  std::string keys;
+  std::vector<std::pair<std::string_view, const Version*>> sorted;
+  sorted.reserve(newest.size());
+  for (size_t i = 0; i < newest.size(); ++i) {
+    if (i + kFetchAhead < newest.size()) FetchVersion(newest[i + kFetchAhead].get(), 2);
+    keys.append(sorted.emplace_back(newest[i]->key, newest[i].get()).first);
+  }
+  std::string_view rest = keys;
+  for (auto& [key, version] : sorted) {
+    key = rest.substr(0, key.size());
+    rest.remove_prefix(key.size());
+  }
+  std::stable_sort(sorted.begin(), sorted.end(),
+                   [](const auto& a, const auto& b) { return a.first < b.first; });
+  for (size_t i = 0; i < sorted.size(); ++i) {
+    if (i + kFetchAhead < sorted.size()) FetchVersion(sorted[i + kFetchAhead].second, 7);
+    KEELSON_TRY(sink(sorted[i].first, sorted[i].second->record()));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status WriteUndo(const std::deque<BufferedChange>& changes, int64_t bound, RecordSink sink) {
+  std::string key;
+  std::string record;
+  for (size_t i = 0; i < changes.size(); ++i) {
+    if (i + kFetchAhead < changes.size()) {
+      FetchVersion(changes[i + kFetchAhead].now.get(), 2);
+      FetchVersion(changes[i + kFetchAhead].replaced.get(), 7);
+    }
+    const BufferedChange& change = changes[i];
+    const Revision revision = change.now->mod();
+    if (revision.main < bound) continue;
+    const Version* replaced = change.replaced.get();
+    // Watchers that start at the bound are not shown what its changes have replaced.
+    if (revision.main == bound && replaced != nullptr && replaced->mod_revision < bound)
+      replaced = nullptr;
+    key.clear();
+    record.clear();
+    AppendUndoKey(revision, &key);
+    EncodeUndo(change.head(), replaced, &record);
+    KEELSON_TRY(sink(key, record));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status WriteGeneration(RocksDb& db, const Generation& generation, int64_t bound) {
+  KEELSON_TRY(db.CheckFlush());
+  TableFiles files(&db, db.options().dir);
+  for (const Family family : {kMeta, kLeases, kLeaseKeys}) {
+    KEELSON_TRY(files.Write(
+        family, [&](RecordSink sink) { return generation.records->ForEach(family, sink); }));
+  }
+  if (kMutantAppliedApart) KEELSON_TRY(files.Ingest());
+  KEELSON_TRY(
+      files.Write(kLatest, [&](RecordSink sink) { return WriteLatest(generation.newest, sink); }));
+  KEELSON_TRY(files.Write(
+      kUndo, [&](RecordSink sink) { return WriteUndo(generation.changes, bound, sink); }));
+  return files.Ingest();
+}
+
+}  // namespace
+
+absl::Status FlushFrozen(WriteBuffer& buffer, int64_t bound) {
+  absl::Status status = WriteGeneration(buffer.db(), buffer.frozen(), bound);
+  status.ok() ? buffer.Flushed() : buffer.db().Spend(status);
+  return status;
+}
+
+}  // namespace keelson::storage

@@ -1,0 +1,75 @@
+#include "storage/mvcc/table_files.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/try.h"
+#include "rocksdb/sst_file_writer.h"
+#include "storage/mvcc/rocks_fs.h"
+
+namespace keelson::storage {
+namespace {
+
+constexpr char kIncomingPrefix[] = "incoming-";
+
+// After a crash, an old file of this name may be a link to a table of the database.
+rocksdb::Status OpenAnew(rocksdb::Env& env, const std::string& path,
+                         rocksdb::SstFileWriter* writer) {
+  const rocksdb::Status removed =
+      env.FileExists(path).IsNotFound() ? rocksdb::Status::OK() : env.DeleteFile(path);
+  return removed.ok() ? writer->Open(path) : removed;
+}
+
+}  // namespace
+
+TableFiles::TableFiles(RocksDb* db, std::string dir) : db_(db), dir_(std::move(dir)) {}
+
+TableFiles::~TableFiles() {
+  for (const rocksdb::IngestExternalFileArg& family : tables_) {
+    for (const std::string& path : family.external_files)
+      db_->env().DeleteFile(path).PermitUncheckedError();
+  }
+}
+
+void TableFiles::RemoveLeftovers(const RocksDb& db) {
+  db.RemoveFiles(db.options().dir, kIncomingPrefix);
+}
+
+absl::Status TableFiles::Write(Family family, absl::FunctionRef<absl::Status(RecordSink)> produce) {
+  if (db_->options().metadata_in_memory)
+    return absl::ResourceExhaustedError(db_->Describe("the store was opened on a full disk"));
+  rocksdb::IngestExternalFileArg& tables = tables_.emplace_back();
+  tables.column_family = db_->family(family);
+  tables.options.move_files = true;
+  tables.options.write_global_seqno = false;  // It would break the checksum of the properties.
+  std::vector<std::string>& files = tables.external_files;
+  const rocksdb::Options options = db_->db().GetOptions(tables.column_family);
+  rocksdb::SstFileWriter writer(rocksdb::EnvOptions(options), options, tables.column_family,
+                                /*invalidate_page_cache=*/false, rocksdb::Env::IO_HIGH);
+  bool is_open = false;
+  const auto write = [&](std::string_view key, std::optional<std::string_view> value) {
+    if (!is_open) {
+      files.push_back(absl::StrCat(dir_, "/", kIncomingPrefix, family, "-", files.size()));
+      KEELSON_TRY(FromRocks(OpenAnew(db_->env(), files.back(), &writer), files.back()));
+    }
+    KEELSON_TRY(
+        FromRocks(value ? writer.Put(ToSlice(key), ToSlice(*value)) : writer.Delete(ToSlice(key)),
+                  files.back()));
+    is_open = writer.FileSize() < db_->options().file_bytes;
+    return is_open ? absl::OkStatus() : FromRocks(writer.Finish(), files.back());
+  };
+  KEELSON_TRY(produce(write));
+  if (is_open) KEELSON_TRY(FromRocks(writer.Finish(), files.back()));
+  if (files.empty()) tables_.pop_back();
+  return absl::OkStatus();
+}
+
+// RocksDB reads the existing tables to choose a level, so this can meet damage.
+absl::Status TableFiles::Ingest() {
+  if (tables_.empty()) return absl::OkStatus();
+  KEELSON_TRY(db_->CheckRead(db_->db().IngestExternalFiles(tables_), "flush"));
+  tables_.clear();
+  return absl::OkStatus();
+}
+
+}  // namespace keelson::storage

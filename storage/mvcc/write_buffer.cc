@@ -1,0 +1,222 @@
+#include "storage/mvcc/write_buffer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/hash/hash.h"
+#include "base/check.h"
+#include "storage/mvcc/mutants.h"
+
+namespace keelson::storage {
+namespace {
+
+// Views keep the layers of flushed generations in memory, up to this sum.
+constexpr uint64_t kMaxFlushedLayerBytes = 64 << 20;
+
+// The cache has a tombstone of this revision for a key without a record.
+constexpr Revision kNeverWritten{0, 0};
+
+uint64_t StoredBytes(const Version& version) {
+  return version.key.size() + version.record().size();
+}
+
+auto FirstChangeFrom(const Generation& generation, Revision revision) {
+  return std::partition_point(
+      generation.changes.begin(), generation.changes.end(),
+      [revision](const BufferedChange& change) { return change.now->mod() < revision; });
+}
+
+}  // namespace
+
+UndoHead BufferedChange::head() const {
+  return {.change_deleted = now->deleted(),
+          .previous_live = IsLive(replaced),
+          .bytes_before = bytes_before,
+          .key = now->key,
+          .time_ms = time_ms,
+          .author = author != nullptr ? *author : std::string_view()};
+}
+
+WriteBuffer::WriteBuffer(std::shared_ptr<RocksDb> db)
+    : db_(std::move(db)),
+      table_(db_->options().recent_bytes,
+             db_->options().manual_background ? 0 : absl::HashOf(db_.get())),
+      active_(std::make_unique<Generation>()) {
+  active_->records = std::make_shared<RecordLayer>(RecordLayer::Below{nullptr, db_->Snapshot()});
+}
+
+BufferedChange::Origin WriteBuffer::SetNewest(KeyTable::Entry& entry, const VersionPtr& version) {
+  std::vector<VersionPtr>& newest = active_->newest;
+  const std::optional<uint32_t> place = entry.place();
+  active_->newest_bytes += StoredBytes(*version);
+  if (place && *place < newest.size() && newest[*place] == entry.version()) {
+    active_->newest_bytes -= StoredBytes(*entry.version());
+    if (!kMutantOverwriteNotFlushed) newest[*place] = version;
+    entry.SetUnflushed(version, *place);
+    return BufferedChange::Origin::kActive;
+  }
+  entry.SetUnflushed(version, static_cast<uint32_t>(newest.size()));
+  newest.push_back(version);
+  return place ? BufferedChange::Origin::kEarlier : BufferedChange::Origin::kFiles;
+}
+
+void WriteBuffer::Add(BufferedChange change, bool is_new) {
+  KeyTable::Entry entry(table_, change.now->key);
+  if (entry.place()) change.replaced = entry.version();  // The caller may have a copy.
+  change.origin = SetNewest(entry, change.now);
+  if (is_new) entry.SetUsed(false);
+  const std::lock_guard lock(mutex_);
+  const size_t listed = active_->new_keys.size();
+  if (is_new) active_->new_keys.insert(active_->new_keys.end(), change.now);
+  change.has_listed_key = active_->new_keys.size() > listed;
+  active_->changes.push_back(std::move(change));
+}
+
+void WriteBuffer::TakeOver(VersionPtr version) {
+  KeyTable::Entry entry(table_, version->key);
+  SetNewest(entry, version);
+  const std::lock_guard lock(mutex_);
+  active_->new_keys.insert(std::move(version));
+}
+
+void WriteBuffer::TakeBack(size_t changes) {
+  using Origin = BufferedChange::Origin;
+  while (active_->changes.size() > changes) {
+    const BufferedChange& change = active_->changes.back();
+    KeyTable::Entry entry(table_, change.now->key);
+    const std::lock_guard lock(mutex_);
+    if (change.origin == Origin::kActive) {
+      SetNewest(entry, change.replaced);
+    } else {
+      KEELSON_CHECK(active_->newest.back() == change.now, "the last change is taken back first");
+      active_->newest_bytes -= StoredBytes(*change.now);
+      active_->newest.pop_back();
+      change.origin == Origin::kEarlier ? entry.SetUnflushed(change.replaced, 0) : entry.Erase();
+    }
+    if (change.has_listed_key) active_->new_keys.erase(change.now);
+    active_->changes.pop_back();
+  }
+}
+
+void WriteBuffer::Freeze() {
+  auto next = std::make_unique<Generation>();
+  next->records = std::make_shared<RecordLayer>(
+      RecordLayer::Below{active_->records, active_->records->below().files});
+  const std::lock_guard lock(mutex_);
+  KEELSON_CHECK(frozen_ == nullptr, "one flush at a time");
+  frozen_ = std::exchange(active_, std::move(next));
+}
+
+void WriteBuffer::ForgetCache() {
+  KEELSON_CHECK(frozen_ == nullptr && active_->newest.empty(), "nothing is unflushed");
+  active_->records->Rebase(db_->Snapshot());
+  ++flushes_;
+  table_.Clear();
+  Release(SIZE_MAX);
+}
+
+void WriteBuffer::Flushed() {
+  const SnapshotPtr files = db_->Snapshot();
+  frozen_->records->SetFlushed(files);
+  active_->records->Rebase(files);
+  std::unique_ptr<Generation> flushed;
+  {
+    const std::lock_guard lock(mutex_);
+    ++flushes_;
+    flushed = std::move(frozen_);
+    unreleased_.push_back(std::move(flushed->newest));
+  }
+  ExpireOldLayers(flushed->records);
+}
+
+void WriteBuffer::Release(size_t keys) {
+  constexpr size_t kAhead = 8;
+  for (; keys > 0; --keys) {
+    while (releasing_.empty()) {
+      const std::lock_guard lock(mutex_);
+      if (unreleased_.empty()) return;
+      releasing_ = std::move(unreleased_.front());
+      unreleased_.pop_front();
+    }
+    if (releasing_.size() > kAhead) FetchVersion(releasing_.rbegin()[kAhead].get(), 3);
+    VersionPtr version = std::move(releasing_.back());
+    releasing_.pop_back();
+    KeyTable::Entry entry(table_, version->key);
+    if (entry.version() != version) continue;
+    // Keys that are created and left alone must not push the others out.
+    const bool stays = IsLive(version) && (entry.is_used() || version->version > 1);
+    stays ? entry.Cache(std::move(version)) : entry.Erase();
+  }
+}
+
+void WriteBuffer::ExpireOldLayers(const std::shared_ptr<RecordLayer>& flushed) {
+  uint64_t bytes = 0;
+  for (const auto& held : std::exchange(flushed_layers_, {flushed})) {
+    const std::shared_ptr<RecordLayer> layer = held.lock();
+    if (layer == nullptr) continue;
+    bytes > kMaxFlushedLayerBytes ? layer->Expire() : flushed_layers_.push_back(layer);
+    bytes += layer->bytes() + layer->writes() * kBufferOverheadBytes;
+  }
+}
+
+// The key stays locked on the way back, so no change on it is taken back meanwhile.
+std::optional<VersionPtr> WriteBuffer::Find(std::string_view key, Revision bound,
+                                            bool counts_as_use) {
+  KeyTable::Entry entry(table_, key);
+  VersionPtr version = entry.version();
+  if (version == nullptr) return std::nullopt;
+  if (counts_as_use) entry.SetUsed(true);
+  if (version->mod() == kNeverWritten) return VersionPtr();
+  while (version != nullptr && version->mod() > bound) {
+    std::optional<BufferedChange> change = FindChange(StepBack(*version, bound));
+    if (!change) break;
+    version = std::move(change->replaced);
+  }
+  return version;
+}
+
+void WriteBuffer::Remember(std::string_view key, VersionPtr newest, uint64_t at_flushes) {
+  if (key.empty()) return;
+  if (newest == nullptr) newest = MakeTombstone(key, kNeverWritten, {});
+  KeyTable::Entry entry(table_, key);
+  if (entry.version() == nullptr && flushes() == at_flushes) entry.Cache(std::move(newest));
+}
+
+std::optional<BufferedChange> WriteBuffer::FindChange(Revision revision) const {
+  const std::lock_guard lock(mutex_);
+  for (const Generation* generation : {active_.get(), frozen_.get()}) {
+    if (generation == nullptr) continue;
+    const auto change = FirstChangeFrom(*generation, revision);
+    if (change != generation->changes.end() && change->now->mod() == revision) return *change;
+  }
+  return std::nullopt;
+}
+
+Revision WriteBuffer::ListChanges(Revision from, size_t limit,
+                                  std::vector<BufferedChange>* out) const {
+  Revision oldest = kNewest;
+  const std::lock_guard lock(mutex_);
+  for (const Generation* generation : {frozen_.get(), active_.get()}) {
+    if (generation == nullptr || generation->changes.empty()) continue;
+    oldest = std::min(oldest, generation->changes.front().now->mod());
+    if (from < oldest) break;
+    auto change = FirstChangeFrom(*generation, from);
+    for (; limit > 0 && change != generation->changes.end(); --limit) out->push_back(*change++);
+  }
+  return oldest;
+}
+
+void WriteBuffer::ListNewKeys(const KeyRange& range, size_t limit,
+                              std::vector<BufferedRecord>* out) const {
+  const std::lock_guard lock(mutex_);
+  for (const Generation* generation : {active_.get(), frozen_.get()}) {
+    if (generation == nullptr || (kMutantRangeSkipsFrozen && generation == frozen_.get())) continue;
+    auto version = generation->new_keys.lower_bound(range.begin);
+    for (size_t i = 0; i < limit && version != generation->new_keys.end(); ++i, ++version) {
+      if (!range.Contains((*version)->key)) break;
+      out->push_back({.key = std::string((*version)->key)});
+    }
+  }
+}
+
+}  // namespace keelson::storage

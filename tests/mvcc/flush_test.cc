@@ -1,0 +1,130 @@
+// A flush is atomic, whatever the disk does.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/mvcc/store_harness.h"
+
+namespace keelson::storage {
+namespace {
+
+// A store with files, and with unflushed records in every family.
+class BeforeFlush {
+ public:
+  explicit BeforeFlush(uint64_t seed = 1) : store(seed) {
+    store.PutMany("k", 100, "old");
+    EXPECT_EQ(store.Flush(), absl::OkStatus());
+    old_hash_ = store.Hash().hash;
+    store.PutMany("k", 200, "new");
+    store.Put("leased", "v", 7);
+    const auto batch = store->NewBatch();
+    batch->PutLease(7, "lease");
+    batch->PutMeta("name", "value");
+    EXPECT_TRUE(batch->Commit({raft::Term(1), kLast}).ok());
+    new_hash_ = store.Hash().hash;
+  }
+
+  bool is_new() { return store->applied().index == kLast; }
+
+  void ExpectAllOrNothing() {
+    EXPECT_EQ(store.Hash().hash, is_new() ? new_hash_ : old_hash_);
+    EXPECT_EQ(store->key_count(), is_new() ? 201 : 100);
+    EXPECT_EQ(KeysOfLease(*store->View(), 7).size(), is_new() ? 1 : 0);
+    EXPECT_EQ(store->NewBatch()->GetLease(7)->has_value(), is_new());
+    EXPECT_EQ(store->GetMeta("name")->has_value(), is_new());
+  }
+
+  void ExpectSoundRestart() {
+    store.Close();
+    ASSERT_EQ(MvccStore::Open(store.options()).status(), absl::OkStatus());
+    store.Open();
+    ExpectAllOrNothing();
+    EXPECT_THAT(*store.disk().List("/m/db"),
+                ::testing::Each(::testing::Not(::testing::StartsWith("incoming"))));
+    store.Put("k1", "later");
+    EXPECT_EQ(store.Flush(), absl::OkStatus());
+    EXPECT_EQ(store->StartVerify(0, UINT64_MAX)->Run(), absl::OkStatus());
+  }
+
+  StoreHarness store;
+
+ private:
+  static constexpr raft::Index kLast{9};
+  uint32_t old_hash_ = 0;
+  uint32_t new_hash_ = 0;
+};
+
+TEST(FlushTest, APowerLossAtAnyStepLeavesTheOldStateOrTheNew) {
+  bool succeeded = false;
+  for (uint64_t steps = 0; !succeeded && !HasFailure(); ++steps) {
+    SCOPED_TRACE(steps);
+    BeforeFlush one(steps);
+    one.store.disk().CutPowerAfter(steps);
+    succeeded = one.store.Flush().ok();
+    one.store.PowerLoss(PowerLossMode::kRandom);
+    EXPECT_TRUE(!succeeded || one.is_new());
+    one.ExpectSoundRestart();
+  }
+}
+
+TEST(FlushTest, ADiskThatFillsAtAnyStepIsReportedAsFullAndReadsGoOn) {
+  bool succeeded = false;
+  for (uint64_t room = 0; !succeeded && !HasFailure(); room += 150) {
+    SCOPED_TRACE(room);
+    BeforeFlush one;
+    one.store.disk().SetCapacity(one.store.disk().UsedBytes() + room);
+    const absl::Status status = one.store.Flush();
+    succeeded = status.ok();
+    EXPECT_TRUE(succeeded || absl::IsResourceExhausted(status)) << status;
+    one.ExpectAllOrNothing();
+    one.store.disk().SetCapacity(1 << 30);
+    one.ExpectSoundRestart();
+  }
+}
+
+// The last sync is that of the MANIFEST, whose record can be read afterwards.
+TEST(FlushTest, TheStoreOpensAgainWhicheverWriteOrSyncHasFailed) {
+  for (const DiskOp operation : {DiskOp::kWrite, DiskOp::kSync}) {
+    for (uint64_t nth = 1; !HasFailure(); ++nth) {
+      SCOPED_TRACE(nth);
+      BeforeFlush one;
+      one.store.disk().FailNth(operation, nth);
+      const absl::Status status = one.store.Flush();
+      if (one.store.disk().counters().injected_errors[static_cast<size_t>(operation)] == 0) break;
+      EXPECT_TRUE(absl::IsDataLoss(status)) << status;
+      one.ExpectSoundRestart();
+    }
+  }
+}
+
+TEST(FlushTest, ALeftoverLinkToATableIsNotOverwritten) {
+  BeforeFlush one;
+  const std::vector<std::string> names = one.store.disk().List("/m/db").value();
+  int family = 0;
+  for (const std::string& name : names) {
+    if (!name.ends_with(".sst")) continue;
+    const std::string link = "/m/db/incoming-" + std::to_string(family++) + "-0";
+    ASSERT_EQ(one.store.disk().Link("/m/db/" + name, link), absl::OkStatus());
+  }
+  ASSERT_EQ(one.store.Flush(), absl::OkStatus());
+  one.ExpectSoundRestart();
+}
+
+TEST(FlushTest, DamageThatAFlushMeetsInAnOlderTableIsReportedAsDamage) {
+  StoreHarness store;
+  store.options().block_cache_bytes = 1;
+  store.Open();
+  store.Put("a", "old");
+  ASSERT_EQ(store.Flush(), absl::OkStatus());
+  store.Put("a", "new");
+  const std::vector<std::string> names = store.disk().List("/m/db").value();
+  for (const std::string& name : names) {
+    if (!name.ends_with(".sst")) continue;
+    ASSERT_EQ(store.disk().FlipBit("/m/db/" + name, 40), absl::OkStatus());
+  }
+  EXPECT_TRUE(absl::IsDataLoss(store.Flush()));
+  EXPECT_THAT(std::string(store->damage().message()), ::testing::HasSubstr(".sst"));
+  EXPECT_EQ(store.Value("a"), "new");
+}
+
+}  // namespace
+}  // namespace keelson::storage

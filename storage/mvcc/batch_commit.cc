@@ -11,6 +11,9 @@ namespace {
 
 constexpr int64_t kBalanceKeysPerCommit = 64;
 constexpr int64_t kBalanceKeysPerNewKey = 4;
+
+// Commits release flushed versions faster than they add new ones, both in keys and in bytes.
+constexpr size_t kBytesPerReleasedKey = 256;
 constexpr size_t kReleasedKeysPerCommit = 32;
 constexpr size_t kReleasedKeysPerChange = 2;
 
@@ -30,9 +33,15 @@ absl::Status Batch::Prepare(raft::EntryId applied, std::optional<std::string> co
   WriteRecords();
   NoteChanges();
   const auto keys = static_cast<int64_t>(pending_count() + taken_over_.size());
-  buffer_->Release(kReleasedKeysPerCommit + kReleasedKeysPerChange * keys);
-  return core_->counts.Balance(RecordReader(buffer_),
-                               kBalanceKeysPerCommit + kBalanceKeysPerNewKey * keys);
+  uint64_t bytes = 0;
+  for (const Change& change : result_.changes) bytes += change.now->value.size();
+  buffer_->Release(kReleasedKeysPerCommit + kReleasedKeysPerChange * keys +
+                   bytes / kBytesPerReleasedKey);
+  absl::Status status = core_->counts.Balance(RecordReader(buffer_),
+                                              kBalanceKeysPerCommit + kBalanceKeysPerNewKey * keys);
+  // A flush would write the changes under the state before them.
+  if (!status.ok()) core_->db->Spend(status);
+  return status;
 }
 
 CommitResult Batch::Publish() {

@@ -10,7 +10,7 @@ namespace keelson::storage {
 void RecordLayer::Set(Family family, std::string_view key, std::optional<std::string> value) {
   bytes_ += key.size() + (value ? value->size() : 0);
   const std::lock_guard lock(mutex_);
-  records_[family][std::string(key)].push_back({++writes_, std::move(value)});
+  records_->at(family)[std::string(key)].push_back({++writes_, std::move(value)});
 }
 
 BufferedRecord RecordLayer::AsOf(const Writes& all, uint64_t writes) {
@@ -24,15 +24,15 @@ absl::StatusOr<BufferedRecord> RecordLayer::Find(Family family, std::string_view
                                                  uint64_t writes) const {
   const std::lock_guard lock(mutex_);
   KEELSON_TRY(expiry_);
-  const auto found = records_[family].find(key);
-  return found == records_[family].end() ? BufferedRecord() : AsOf(found->second, writes);
+  const auto found = records_->at(family).find(key);
+  return found == records_->at(family).end() ? BufferedRecord() : AsOf(found->second, writes);
 }
 
 absl::Status RecordLayer::List(Family family, const KeyRange& range, uint64_t writes, size_t limit,
                                std::vector<BufferedRecord>* out) const {
   const std::lock_guard lock(mutex_);
-  auto record = records_[family].lower_bound(range.begin);
-  for (; limit > 0 && record != records_[family].end(); --limit, ++record) {
+  auto record = records_->at(family).lower_bound(range.begin);
+  for (; limit > 0 && record != records_->at(family).end(); --limit, ++record) {
     if (!range.Contains(record->first)) break;
     out->emplace_back(AsOf(record->second, writes)).key = record->first;
   }
@@ -40,7 +40,7 @@ absl::Status RecordLayer::List(Family family, const KeyRange& range, uint64_t wr
 }
 
 absl::Status RecordLayer::ForEach(Family family, RecordSink visit) const {
-  for (const auto& [key, all] : records_[family]) KEELSON_TRY(visit(key, all.back().value));
+  for (const auto& [key, all] : records_->at(family)) KEELSON_TRY(visit(key, all.back().value));
   return absl::OkStatus();
 }
 
@@ -68,7 +68,7 @@ void RecordLayer::SetFlushed(SnapshotPtr files) {
 void RecordLayer::Expire() {
   Records freed;
   const std::lock_guard lock(mutex_);
-  records_.swap(freed);
+  records_->swap(freed);
   expiry_ = absl::UnavailableError(
       "keelson: too many slow reads hold old leases in this member's memory; read again");
 }

@@ -62,6 +62,8 @@ class RecordLayer {
   void SetFlushed(SnapshotPtr files);
   // Frees the records although views may ask for them.
   void Expire();
+  // Whoever holds this beyond the last view frees the records, which would take the loop too long.
+  std::shared_ptr<const void> memory() const { return records_; }
 
  private:
   struct Write {
@@ -76,7 +78,7 @@ class RecordLayer {
   uint64_t writes_ = 0;
   uint64_t bytes_ = 0;
   mutable std::mutex mutex_;  // guards all below
-  Records records_;
+  const std::shared_ptr<Records> records_ = std::make_shared<Records>();
   Below below_;
   SnapshotPtr flushed_;
   absl::Status expiry_;

@@ -55,8 +55,14 @@ absl::StatusOr<std::shared_ptr<RocksDb>> RocksDb::Open(const MvccOptions& option
   }
   result->env_ = std::make_unique<RocksEnv>(std::move(fs), options.manual_background);
   result->env_->PauseCompactions(options.compactions_paused);
-  absl::Status status = result->OpenDatabase(read_only);
-  if (!status.ok()) return status;
+  std::vector<std::string> names;
+  if (!read_only) result->env_->GetChildren(options.dir, &names).PermitUncheckedError();
+  KEELSON_TRY(result->OpenDatabase(read_only));
+  // Each start makes an empty log, which only the flush of a memtable would remove.
+  for (const std::string& name : names) {
+    if (name.ends_with(".log"))
+      result->env_->DeleteFile(JoinPath(options.dir, name)).PermitUncheckedError();
+  }
   return result;
 }
 

@@ -6,11 +6,10 @@
 #include "base/try.h"
 #include "rocksdb/sst_file_writer.h"
 #include "storage/mvcc/rocks_fs.h"
+#include "storage/mvcc/table_guard.h"
 
 namespace keelson::storage {
 namespace {
-
-constexpr char kIncomingPrefix[] = "incoming-";
 
 // After a crash, an old file of this name may be a link to a table of the database.
 rocksdb::Status OpenAnew(rocksdb::Env& env, const std::string& path,
@@ -18,6 +17,15 @@ rocksdb::Status OpenAnew(rocksdb::Env& env, const std::string& path,
   const rocksdb::Status removed =
       env.FileExists(path).IsNotFound() ? rocksdb::Status::OK() : env.DeleteFile(path);
   return removed.ok() ? writer->Open(path) : removed;
+}
+
+// An ingestion looks up the first key of each file while it holds RocksDB's mutex. The loop needs
+// that mutex, so the blocks must be in memory by then.
+void WarmUp(const RocksDb& db, Family family, std::string_view key) {
+  rocksdb::ReadOptions read;
+  read.max_skippable_internal_keys = 1;
+  const std::unique_ptr<rocksdb::Iterator> it(db.db().NewIterator(read, db.family(family)));
+  it->Seek(ToSlice(key));
 }
 
 }  // namespace
@@ -41,6 +49,7 @@ absl::Status TableFiles::Write(Family family, absl::FunctionRef<absl::Status(Rec
   rocksdb::IngestExternalFileArg& tables = tables_.emplace_back();
   tables.column_family = db_->family(family);
   tables.options.move_files = true;
+  tables.options.verify_checksums_before_ingest = true;  // See table_guard.h.
   tables.options.write_global_seqno = false;  // It would break the checksum of the properties.
   std::vector<std::string>& files = tables.external_files;
   const rocksdb::Options options = db_->db().GetOptions(tables.column_family);
@@ -49,6 +58,7 @@ absl::Status TableFiles::Write(Family family, absl::FunctionRef<absl::Status(Rec
   bool is_open = false;
   const auto write = [&](std::string_view key, std::optional<std::string_view> value) {
     if (!is_open) {
+      WarmUp(*db_, family, key);
       files.push_back(absl::StrCat(dir_, "/", kIncomingPrefix, family, "-", files.size()));
       KEELSON_TRY(FromRocks(OpenAnew(db_->env(), files.back(), &writer), files.back()));
     }

@@ -79,6 +79,30 @@ class TableTail {
   rocksdb::IOStatus read_status_;
 };
 
+bool IsIncoming(std::string_view path) {
+  return path.substr(path.rfind('/') + 1).starts_with(kIncomingPrefix);
+}
+
+// The checksums of the whole file are verified first, so a later error is most likely transient. A
+// second try then keeps RocksDB from aborting before it can report the first.
+class IncomingFile : public rocksdb::FSRandomAccessFileOwnerWrapper {
+ public:
+  IncomingFile(std::unique_ptr<rocksdb::FSRandomAccessFile> file, std::atomic<bool>* has_failed)
+      : FSRandomAccessFileOwnerWrapper(std::move(file)), has_failed_(has_failed) {}
+
+  rocksdb::IOStatus Read(uint64_t offset, size_t size, const rocksdb::IOOptions& options,
+                         rocksdb::Slice* bytes, char* scratch,
+                         rocksdb::IODebugContext* debug) const override {
+    if (target()->Read(offset, size, options, bytes, scratch, debug).ok())
+      return rocksdb::IOStatus::OK();
+    *has_failed_ = true;
+    return target()->Read(offset, size, options, bytes, scratch, debug);
+  }
+
+ private:
+  std::atomic<bool>* const has_failed_;
+};
+
 class TableGuard : public rocksdb::FileSystemWrapper {
  public:
   TableGuard(const std::shared_ptr<rocksdb::FileSystem>& fs, const std::atomic<bool>* keep_tables)
@@ -90,6 +114,8 @@ class TableGuard : public rocksdb::FileSystemWrapper {
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* debug) override {
     rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, file, debug);
+    if (status.ok() && IsIncoming(path))
+      *file = std::make_unique<IncomingFile>(std::move(*file), &has_incoming_failed_);
     if (!status.ok() || !path.ends_with(".sst")) return status;
     uint64_t size = 0;
     status = target()->GetFileSize(path, {}, &size, debug);
@@ -97,6 +123,14 @@ class TableGuard : public rocksdb::FileSystemWrapper {
     TableTail tail(**file, size);
     if (tail.IsSound() || !tail.read_status().ok()) return tail.read_status();
     return rocksdb::IOStatus::Corruption("the footer or the properties are damaged", path);
+  }
+
+  rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to,
+                             const rocksdb::IOOptions& options,
+                             rocksdb::IODebugContext* debug) override {
+    if (has_incoming_failed_ && IsIncoming(from))
+      return rocksdb::IOStatus::IOError("a new table could not be read back", from);
+    return target()->LinkFile(from, to, options, debug);
   }
 
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
@@ -107,6 +141,7 @@ class TableGuard : public rocksdb::FileSystemWrapper {
 
  private:
   const std::atomic<bool>* const keep_tables_;
+  std::atomic<bool> has_incoming_failed_{false};
 };
 
 }  // namespace

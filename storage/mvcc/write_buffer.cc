@@ -126,7 +126,9 @@ void WriteBuffer::Flushed() {
     flushed = std::move(frozen_);
     unreleased_.push_back(std::move(flushed->newest));
   }
-  ExpireOldLayers(flushed->records);
+  flushed_layers_.push_front({flushed->records, flushed->records->memory()});
+  flushed = nullptr;
+  FreeOldLayers();
 }
 
 void WriteBuffer::Release(size_t keys) {
@@ -149,12 +151,12 @@ void WriteBuffer::Release(size_t keys) {
   }
 }
 
-void WriteBuffer::ExpireOldLayers(const std::shared_ptr<RecordLayer>& flushed) {
+void WriteBuffer::FreeOldLayers() {
   uint64_t bytes = 0;
-  for (const auto& held : std::exchange(flushed_layers_, {flushed})) {
-    const std::shared_ptr<RecordLayer> layer = held.lock();
+  for (const auto& held : std::exchange(flushed_layers_, {})) {
+    const std::shared_ptr<RecordLayer> layer = held.layer.lock();
     if (layer == nullptr) continue;
-    bytes > kMaxFlushedLayerBytes ? layer->Expire() : flushed_layers_.push_back(layer);
+    bytes > kMaxFlushedLayerBytes ? layer->Expire() : flushed_layers_.push_back(held);
     bytes += layer->bytes() + layer->writes() * kBufferOverheadBytes;
   }
 }

@@ -112,14 +112,19 @@ class WriteBuffer {
   void ListNewKeys(const KeyRange& range, size_t limit, std::vector<BufferedRecord>* out) const;
 
  private:
+  struct FlushedLayer {
+    std::weak_ptr<RecordLayer> layer;
+    std::shared_ptr<const void> memory;
+  };
+
   BufferedChange::Origin SetNewest(KeyTable::Entry& entry, const VersionPtr& version);
-  void ExpireOldLayers(const std::shared_ptr<RecordLayer>& flushed);
+  void FreeOldLayers();
 
   const std::shared_ptr<RocksDb> db_;
   KeyTable table_;
   std::atomic<uint64_t> flushes_{0};
-  std::vector<std::weak_ptr<RecordLayer>> flushed_layers_;  // newest first; for the flush
-  std::vector<VersionPtr> releasing_;                       // for the writer
+  std::deque<FlushedLayer> flushed_layers_;  // newest first; for the flush
+  std::vector<VersionPtr> releasing_;        // for the writer
   mutable std::mutex mutex_;  // guards all below; of a generation, `changes` and `new_keys`
   std::deque<std::vector<VersionPtr>> unreleased_;
   std::unique_ptr<Generation> active_;

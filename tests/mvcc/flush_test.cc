@@ -27,6 +27,7 @@ class BeforeFlush {
 
   void ExpectAllOrNothing() {
     EXPECT_EQ(store.Hash().hash, is_new() ? new_hash_ : old_hash_);
+    EXPECT_EQ(store.Value("k7"), is_new() ? "new" : "old");
     EXPECT_EQ(store->key_count(), is_new() ? 201 : 100);
     EXPECT_EQ(KeysOfLease(*store->View(), 7).size(), is_new() ? 1 : 0);
     EXPECT_EQ(store->NewBatch()->GetLease(7)->has_value(), is_new());
@@ -82,18 +83,46 @@ TEST(FlushTest, ADiskThatFillsAtAnyStepIsReportedAsFullAndReadsGoOn) {
 }
 
 // The last sync is that of the MANIFEST, whose record can be read afterwards.
-TEST(FlushTest, TheStoreOpensAgainWhicheverWriteOrSyncHasFailed) {
-  for (const DiskOp operation : {DiskOp::kWrite, DiskOp::kSync}) {
+TEST(FlushTest, TheStoreOpensAgainWhicheverReadWriteOrSyncHasFailed) {
+  for (const DiskOp operation : {DiskOp::kRead, DiskOp::kWrite, DiskOp::kSync}) {
     for (uint64_t nth = 1; !HasFailure(); ++nth) {
       SCOPED_TRACE(nth);
       BeforeFlush one;
       one.store.disk().FailNth(operation, nth);
       const absl::Status status = one.store.Flush();
       if (one.store.disk().counters().injected_errors[static_cast<size_t>(operation)] == 0) break;
-      EXPECT_TRUE(absl::IsDataLoss(status)) << status;
+      EXPECT_TRUE(absl::IsDataLoss(status) || (status.ok() && operation == DiskOp::kRead))
+          << status;
       one.ExpectSoundRestart();
     }
   }
+}
+
+TEST(FlushTest, ACommitThatHasFailedIsNeverFlushed) {
+  StoreHarness store;
+  store.options().block_cache_bytes = 1;
+  store.Open();
+  store.PutMany("k", 30, "v");
+  ASSERT_EQ(store.Flush(), absl::OkStatus());
+  store.Put("unflushed", "v");
+  auto batch = store->NewBatch();
+  batch->BeginRequest();
+  for (const char* key : {"x", "y", "z"}) ASSERT_TRUE(batch->Put(key, "splits a bucket", 0).ok());
+  batch->EndRequest();
+  store.disk().FailNth(DiskOp::kRead, 1);
+  ASSERT_FALSE(batch->Commit({raft::Term(1), raft::Index(9)}).ok());
+  batch = nullptr;
+  EXPECT_FALSE(store.Flush().ok());
+  store.Open();
+  EXPECT_EQ(store->NewBatch()->Get("x").value(), nullptr);
+}
+
+TEST(FlushTest, RestartsLeaveNoFilesBehind) {
+  BeforeFlush one;
+  one.store.Open();
+  const size_t files = one.store.disk().List("/m/db")->size();
+  for (int i = 0; i < 5; ++i) one.store.Open();
+  EXPECT_EQ(one.store.disk().List("/m/db")->size(), files);
 }
 
 TEST(FlushTest, ALeftoverLinkToATableIsNotOverwritten) {

@@ -120,6 +120,15 @@ TEST_F(WriteBufferTest, AViewKeepsNoVersionInMemoryBeyondItsFlush) {
   EXPECT_NE(store_->FindRecent("b"), nullptr) << "the read of a view fills the cache";
 }
 
+TEST_F(WriteBufferTest, FlushedLargeValuesDoNotWaitInMemoryBehindManySmallOnes) {
+  store_.PutMany("small", 5000, "v");
+  for (const char* key : {"first", "second", "third"}) {
+    ASSERT_EQ(store_.Flush(), absl::OkStatus());
+    store_.Put(key, std::string(1 << 20, 'x'));
+  }
+  EXPECT_FALSE(store_->FindRecent("first"));
+}
+
 TEST_F(WriteBufferTest, OnlyTheOldestViewsLoseTheirLeasesWhenAllTogetherHoldTooMuch) {
   store_.Put("leased", "v", 7);
   std::vector<ReadViewPtr> views;

@@ -57,20 +57,20 @@ CommitResult Batch::Publish() {
 }
 
 void Batch::WriteRecords() {
-  const auto write = [this](Family family, std::string_view key, const RawOverlay::Value& value) {
+  const auto set = [this](Family family, std::string_view key, const RawOverlay::Value& value) {
     spill_ != nullptr ? spill_->Set(family, key, value)
                       : buffer_->active().records->Set(family, key, value);
   };
   for (const auto& [key, value] : attachments_.map()) {
-    write(kLeaseKeys, key, value);
+    set(kLeaseKeys, key, value);
     core_->db->gaps(kLeaseKeys).Note(key, value.has_value(), state_.revision);
   }
   for (const auto& [key, value] : leases_.map()) {
-    write(kLeases, key, value);
+    set(kLeases, key, value);
     core_->recent_leases.Note(key, value);
   }
-  for (const auto& [key, value] : meta_.map()) write(kMeta, key, value);
-  if (configuration_) write(kMeta, kConfigurationKey, configuration_);
+  for (const auto& [key, value] : meta_.map()) set(kMeta, key, value);
+  if (configuration_) set(kMeta, kConfigurationKey, configuration_);
 }
 
 Change Batch::ChangeOf(const BufferedChange& change) {

@@ -7,7 +7,7 @@
 namespace keelson::storage {
 namespace {
 
-// An iterator gives up after so many deletions and outdated records in a row.
+// A step gives up after so many deletions and outdated records in a row.
 constexpr uint64_t kMaxHidden = 64;
 
 constexpr size_t kFirstPageSize = 4;
@@ -16,13 +16,16 @@ constexpr size_t kMaxPageSize = 64;
 }  // namespace
 
 absl::StatusOr<MergedScan::Found> MergedScan::Step() {
-  if (rest_.empty()) return Found::kEnd;
-  if (files_ == nullptr) Open(kMaxHidden);
-  for (;; Open(kMaxHidden)) {
+  for (passed_ = 0; passed_ < kMaxHidden;) {
+    if (rest_.empty()) return Found::kEnd;
+    if (files_ == nullptr || IsOutdated()) Open(kMaxHidden);
     KEELSON_TRY(MoveInFiles());
     if (page_.empty() && page_size_ > 0) KEELSON_TRY(FillPage());
-    if (!IsOutdated()) return TakeNext();
+    if (IsOutdated()) continue;
+    KEELSON_TRY_VALUE(found, TakeNext());
+    if (found != Found::kNothing || family_ == kLatest) return found;
   }
+  return Found::kNothing;
 }
 
 void MergedScan::Open(uint64_t max_hidden) {
@@ -96,7 +99,7 @@ absl::StatusOr<MergedScan::Found> MergedScan::TakeNext() {
   if (hidden_until_ && (page_.empty() || page_.back().key >= *hidden_until_)) {
     rest_.begin = *hidden_until_;
     is_positioned_ = false;
-    passed_ = kMaxHidden;
+    passed_ += kMaxHidden;
     return Found::kNothing;
   }
   const bool has_file = files_->Valid();
@@ -141,7 +144,7 @@ MergedScan::Found MergedScan::ShowVersion(VersionPtr version) {
 }
 
 MergedScan::Found MergedScan::ShowValue(std::optional<std::string> value) {
-  passed_ = 1;
+  ++passed_;
   if (!value) return Found::kNothing;
   value_ = copy_ = *std::move(value);
   return Found::kRecord;
@@ -155,6 +158,7 @@ absl::StatusOr<VersionPtr> MergedScan::version() const {
 
 absl::StatusOr<MergedScan::Found> MergedScan::Probe(std::string at) {
   is_positioned_ = false;
+  passed_ = 0;
   rest_.begin = std::move(at);
   if (rest_.empty()) return Found::kEnd;
   rest_.begin.push_back('\0');

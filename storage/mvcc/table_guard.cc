@@ -136,10 +136,20 @@ class TableGuard : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* debug) override {
     if (*keep_tables_ && path.ends_with(".sst")) return rocksdb::IOStatus::OK();
+    if (MayBeCurrentManifest(path)) return rocksdb::IOStatus::OK();
     return target()->DeleteFile(path, options, debug);
   }
 
  private:
+  bool MayBeCurrentManifest(const std::string& path) const {
+    const size_t name = path.rfind('/') + 1;
+    if (!std::string_view(path).substr(name).starts_with("MANIFEST-")) return false;
+    std::string current;
+    const rocksdb::IOStatus status =
+        rocksdb::ReadFileToString(target(), path.substr(0, name) + "CURRENT", &current);
+    return status.ok() ? current == path.substr(name) + "\n" : !status.IsPathNotFound();
+  }
+
   const std::atomic<bool>* const keep_tables_;
   std::atomic<bool> has_incoming_failed_{false};
 };

@@ -1,12 +1,12 @@
-// RocksDB 7.8 trusts the footer of a table file, and parses the block of its properties before it
-// verifies their checksum. Damage there can abort the process at every start, so that no repair
-// begins.
+// A file system that guards the database against four faults of RocksDB 7.8:
 //
-// It also deletes the tables of an ingestion after a failed write of the MANIFEST. The record that
-// names them may have reached the disk all the same, and then the database would not open again.
-//
-// And it ignores errors while it reads the first and the last key of a file to ingest. It then
-// aborts, or adds the file with wrong bounds, so that lookups miss it.
+// - It parses the properties of a table before it verifies their checksum. Damage there can abort
+//   the process at every start, so that no repair begins. Here, opening fails with Corruption.
+// - It deletes the tables of an ingestion after a failed write of the MANIFEST, although the record
+//   that names them may have reached the disk. Here, they stay until the next start.
+// - If it then fails to write a new MANIFEST, too, it deletes the current one. Here, that stays.
+// - It ignores errors while it reads the first and the last key of a file to ingest, and aborts or
+//   adds the file with wrong bounds. Here, such a file cannot be linked into the database.
 #pragma once
 
 #include <atomic>
@@ -19,9 +19,7 @@ namespace keelson::storage {
 // Begins the names of the files that wait for their ingestion.
 inline constexpr char kIncomingPrefix[] = "incoming-";
 
-// Returns `fs` with three differences. Opening a table with such damage fails with Corruption, and
-// no table is deleted once `*keep_tables` is true; the next start removes those that nothing names.
-// Once an incoming file could not be read, no such file can be linked into the database.
+// The caller sets `*keep_tables` when a write of the MANIFEST fails.
 // REQUIRES: the tables have format version 5 and XXH3 checksums.
 std::shared_ptr<rocksdb::FileSystem> GuardTables(const std::shared_ptr<rocksdb::FileSystem>& fs,
                                                  const std::atomic<bool>* keep_tables);

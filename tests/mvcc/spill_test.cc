@@ -24,12 +24,14 @@ class SpilledDelete {
     batch->HandOver(room);
     batch->SetStamp({.time_ms = 1000, .author = "ann"});
     batch->BeginRequest();
-    if (batch->DeleteRange(KeyRange::All()).ok()) {
+    const absl::Status deleted = batch->DeleteRange(KeyRange::All()).status();
+    if (deleted.ok()) {
       batch->EndRequest();
     } else {
       batch->AbortRequest();
     }
     KEELSON_TRY(batch->Prepare({raft::Term(1), store->applied().index.Next()}, {}));
+    KEELSON_TRY(deleted);
     if (batch->needs_ingest()) KEELSON_TRY(batch->Ingest());
     EXPECT_LE(store->flushed_applied().value_or(raft::EntryId()).index, store->applied().index);
     return batch->Publish();

@@ -17,7 +17,7 @@ int Order(int64_t a, int64_t b) { return a < b ? -1 : (a > b ? 1 : 0); }
 
 // An operand that is unset or does not fit the target counts as 0 or empty: protobuf's getters of a
 // oneof give just that.
-int OrderOf(const Compare& compare, const storage::KeyValue& kv) {
+int OrderOf(const Compare& compare, const storage::KeyValueRef& kv) {
   switch (compare.target()) {
     case Compare::VERSION:
       return Order(kv.version, compare.version());
@@ -36,10 +36,10 @@ int OrderOf(const Compare& compare, const storage::KeyValue& kv) {
 
 }  // namespace
 
-bool HoldsFor(const Compare& compare, const storage::KeyValue* kv) {
-  static const storage::KeyValue& missing = *new storage::KeyValue();
+bool HoldsFor(const Compare& compare, const storage::KeyValueRef* kv) {
+  static constexpr storage::KeyValueRef kMissing;
   if (kv == nullptr && compare.target() == Compare::VALUE) return false;
-  const int order = OrderOf(compare, kv != nullptr ? *kv : missing);
+  const int order = OrderOf(compare, kv != nullptr ? *kv : kMissing);
   switch (compare.result()) {
     case Compare::EQUAL:
       return order == 0;
@@ -62,7 +62,7 @@ absl::StatusOr<bool> Holds(const Compare& compare, storage::ApplyBatch& batch) {
   }
   std::optional<bool> holds;
   KEELSON_TRY(batch.ForEach(ToRange(compare.key(), compare.range_end()),
-                            [&](const storage::KeyValue& pair) {
+                            [&](const storage::KeyValueRef& pair) {
                               holds = holds.value_or(true) && HoldsFor(compare, &pair);
                               return absl::OkStatus();
                             }));

@@ -8,7 +8,7 @@ class Compare;
 }
 namespace keelson::storage {
 class ApplyBatch;
-struct KeyValue;
+struct KeyValueRef;
 }  // namespace keelson::storage
 
 namespace keelson::server {
@@ -19,6 +19,6 @@ absl::StatusOr<bool> Holds(const etcdserverpb::Compare& compare, storage::ApplyB
 
 // Whether `compare` holds for one pair, null for a missing key: then VALUE never holds and the
 // other targets count as 0.
-bool HoldsFor(const etcdserverpb::Compare& compare, const storage::KeyValue* kv);
+bool HoldsFor(const etcdserverpb::Compare& compare, const storage::KeyValueRef* kv);
 
 }  // namespace keelson::server

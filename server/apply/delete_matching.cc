@@ -10,12 +10,12 @@
 namespace keelson::server {
 namespace {
 
-absl::Status DeleteMatch(const storage::KeyValue& pair, bool wants_pair, const Judge& judge,
+absl::Status DeleteMatch(const storage::KeyValueRef& pair, bool wants_pair, const Judge& judge,
                          storage::ApplyBatch& batch, DeletedPairs* pairs) {
   const auto key = storage::KeyRange::Single(pair.key);
   if (!judge.MayRead(key).ok() && !judge.MayWrite(key).ok()) return absl::OkStatus();
   etcdserverpb::DeleteRangeRequest one;
-  one.set_key(pair.key);
+  one.set_key(std::string(pair.key));
   one.set_prev_kv(wants_pair);
   KEELSON_TRY(judge.May(one));
   KEELSON_TRY(CheckAuthorityKeys(one));
@@ -31,7 +31,7 @@ absl::Status DeleteMatch(const storage::KeyValue& pair, bool wants_pair, const J
 absl::Status DeleteMatching(const etcdserverpb::DeleteRangeRequest& request, const Judge& judge,
                             storage::ApplyBatch& batch, DeletedPairs* pairs) {
   KEELSON_TRY_VALUE(glob, Glob::Parse(request.keelson_glob()));
-  KEELSON_TRY(batch.ForEach(RangeOf(request), [&](const storage::KeyValue& pair) {
+  KEELSON_TRY(batch.ForEach(RangeOf(request), [&](const storage::KeyValueRef& pair) {
     if (!glob.Matches(pair.key)) return absl::OkStatus();
     return DeleteMatch(pair, request.prev_kv(), judge, batch, pairs);
   }));

@@ -6,7 +6,7 @@
 
 namespace keelson::server {
 
-void DeletedPairs::Add(const storage::KeyValue& pair) {
+void DeletedPairs::Add(const storage::KeyValueRef& pair) {
   if (response_bytes_ <= options_.response_bytes) {
     response_bytes_ += pair.key.size() + pair.value.size();
     return FillKeyValue(pair, true, response_->add_prev_kvs());

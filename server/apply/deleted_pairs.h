@@ -22,7 +22,7 @@ class DeletedPairs {
       : response_(response), options_(options) {}
 
   etcdserverpb::DeleteRangeResponse* response() const { return response_; }
-  void Add(const storage::KeyValue& pair);
+  void Add(const storage::KeyValueRef& pair);
   // The bytes that follow the serialized response, or null.
   std::shared_ptr<const std::string> rest() const { return rest_; }
 

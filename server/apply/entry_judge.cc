@@ -13,7 +13,7 @@ StoreToJudgeBy StoreOfBatch(storage::ApplyBatch& batch, uint32_t cluster_version
   const auto get = [&batch](std::string_view key) -> absl::StatusOr<std::optional<std::string>> {
     const auto found = batch.Get(key);
     if (!found.ok()) return found.status();
-    return *found == nullptr ? std::nullopt : std::optional((*found)->value);
+    return *found == nullptr ? std::nullopt : std::optional<std::string>((*found)->value);
   };
   return {next_lease_key, get, cluster_version};
 }

@@ -10,15 +10,15 @@ namespace keelson::server {
 namespace {
 
 using etcdserverpb::RangeRequest;
-using Found = std::vector<const storage::KeyValue*>;
+using Found = std::vector<const storage::KeyValueRef*>;
 
 bool HasFilter(const RangeRequest& request) {
   return request.min_mod_revision() != 0 || request.max_mod_revision() != 0 ||
          request.min_create_revision() != 0 || request.max_create_revision() != 0;
 }
 
-int CompareBy(RangeRequest::SortTarget target, const storage::KeyValue& a,
-              const storage::KeyValue& b) {
+int CompareBy(RangeRequest::SortTarget target, const storage::KeyValueRef& a,
+              const storage::KeyValueRef& b) {
   const auto order = [](const auto& x, const auto& y) { return x < y ? -1 : (y < x ? 1 : 0); };
   switch (target) {
     case RangeRequest::VERSION:
@@ -44,8 +44,8 @@ bool PassesFilter(const RangeRequest& request, const storage::KeyValueRef& pair)
          within(pair.create_revision, request.min_create_revision(), request.max_create_revision());
 }
 
-bool ComesBefore(const RangeRequest& request, const storage::KeyValue& a,
-                 const storage::KeyValue& b) {
+bool ComesBefore(const RangeRequest& request, const storage::KeyValueRef& a,
+                 const storage::KeyValueRef& b) {
   const int order = CompareBy(request.sort_target(), a, b);
   if (order == 0) return a.key < b.key;
   return request.sort_order() == RangeRequest::DESCEND ? order > 0 : order < 0;
@@ -77,22 +77,20 @@ bool NeedsValues(const RangeRequest& request) {
   return !request.keys_only() || request.sort_target() == RangeRequest::VALUE;
 }
 
-void FillKeyValue(const storage::KeyValue& from, bool with_value, mvccpb::KeyValue* to) {
-  to->set_key(from.key);
+void FillKeyValue(const storage::KeyValueRef& from, bool with_value, mvccpb::KeyValue* to) {
+  to->set_key(from.key.data(), from.key.size());
   to->set_create_revision(from.create_revision);
   to->set_mod_revision(from.mod_revision);
   to->set_version(from.version);
   to->set_lease(from.lease);
-  if (with_value) to->set_value(from.value);
+  if (with_value) to->set_value(from.value.data(), from.value.size());
 }
 
 void FillRangeResponse(const RangeRequest& request, Found found, int64_t count,
                        etcdserverpb::RangeResponse* response) {
   KEELSON_CHECK(count >= 0, "a range holds no negative number of keys");
   if (HasFilter(request)) {
-    std::erase_if(found, [&request](const auto* kv) {
-      return !PassesFilter(request, storage::KeyValueRef(*kv));
-    });
+    std::erase_if(found, [&request](const auto* kv) { return !PassesFilter(request, *kv); });
   }
   response->set_more(Arrange(request, &found));
   response->set_count(count);

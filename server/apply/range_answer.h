@@ -31,21 +31,21 @@ bool NeedsValues(const etcdserverpb::RangeRequest& request);
 bool PassesFilter(const etcdserverpb::RangeRequest& request, const storage::KeyValueRef& pair);
 
 // The order of the answer. Total: equal pairs stand in the order of their keys.
-bool ComesBefore(const etcdserverpb::RangeRequest& request, const storage::KeyValue& a,
-                 const storage::KeyValue& b);
+bool ComesBefore(const etcdserverpb::RangeRequest& request, const storage::KeyValueRef& a,
+                 const storage::KeyValueRef& b);
 
 // Orders `found` (pairs that pass; ascending by key where IsKeyOrder) as the request wants it and
 // cuts it to the limit. Returns whether the limit left something out.
 bool Arrange(const etcdserverpb::RangeRequest& request,
-             std::vector<const storage::KeyValue*>* found);
+             std::vector<const storage::KeyValueRef*>* found);
 
 // Fills kvs and more of `response` from what was read (ascending by key, KeysToRead of them) and
 // sets `count`, the number of keys in the range. Does not touch the header.
 void FillRangeResponse(const etcdserverpb::RangeRequest& request,
-                       std::vector<const storage::KeyValue*> found, int64_t count,
+                       std::vector<const storage::KeyValueRef*> found, int64_t count,
                        etcdserverpb::RangeResponse* response);
 
 // Copies one pair; `with_value` false leaves the value empty.
-void FillKeyValue(const storage::KeyValue& from, bool with_value, mvccpb::KeyValue* to);
+void FillKeyValue(const storage::KeyValueRef& from, bool with_value, mvccpb::KeyValue* to);
 
 }  // namespace keelson::server

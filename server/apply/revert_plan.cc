@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
+#include "base/view.h"
 #include "proto/keelson/zookeeper_keys.h"
 #include "server/apply/request_errors.h"
 #include "server/apply/revert.h"
@@ -17,15 +18,15 @@ namespace {
 
 using RevertChange = v1::RevertResponse::Change;
 
-std::string QuotedKey(const std::string& key) {
-  return absl::StrCat("\"", absl::CHexEscape(key.substr(0, 256)), "\"");
+std::string QuotedKey(std::string_view key) {
+  return absl::StrCat("\"", absl::CHexEscape(ToAbsl(key.substr(0, 256))), "\"");
 }
 
 v1::V2Node V2NodeOf(const storage::KeyValuePtr& record) {
   return record ? v2::DecodeRecord(record->value).value_or(v1::V2Node()) : v1::V2Node();
 }
 
-absl::Status RevertNeedsFinalize(const std::string& path) {
+absl::Status RevertNeedsFinalize(std::string_view path) {
   return absl::FailedPreconditionError(
       absl::StrCat("nothing was reverted: ", QuotedKey(path),
                    " is a directory or has a TTL of the v2 API, which a revert "
@@ -85,7 +86,7 @@ absl::Status RevertPlan::CheckUnchanged() {
 }
 
 absl::Status RevertPlan::AddKey(const Pair& then, const Pair& now) {
-  const std::string& key = (then ? then : now)->key;
+  const std::string key((then ? then : now)->key);
   if (v2_records_ != V2Records::kIgnore && key.starts_with(v2::kOwnKeys))
     return errors::KeyOfOtherProtocol();
   if (!then) return Note(key, RevertChange::DELETE, 0, Step{key});
@@ -96,24 +97,24 @@ absl::Status RevertPlan::AddKey(const Pair& then, const Pair& now) {
   KEELSON_TRY_VALUE(ended, HasEnded(then->lease));
   if (!ended) {
     if (then->lease != 0 && reads_v2_records()) KEELSON_TRY(AddTtlOfFile(*then));
-    return Note(key, put, 0, Step{key, then->value, then->lease});
+    return Note(key, put, 0, Step{key, std::string(then->value), then->lease});
   }
   const bool is_detached = now && now->value == then->value && now->lease == 0;
   if (request_.ended_leases() != v1::RevertRequest::DETACH || is_detached) {
     return Note(key, RevertChange::NONE, then->lease, {});
   }
-  return Note(key, put, then->lease, Step{key, then->value});
+  return Note(key, put, then->lease, Step{key, std::string(then->value)});
 }
 
 // The record of a file counts only while it names the key's revision.
-absl::Status RevertPlan::AddTtlOfFile(const storage::KeyValue& file) {
+absl::Status RevertPlan::AddTtlOfFile(const storage::KeyValueRef& file) {
   KEELSON_TRY_VALUE(record, source_.Get(v2::RecordKey(file.key), request_.revision()));
   v1::V2Node node = V2NodeOf(record);
   if (node.dir() || node.modified_index() != file.mod_revision) return absl::OkStatus();
   if (v2_records_ == V2Records::kRefuse) return RevertNeedsFinalize(file.key);
   node.set_modified_index(response_->previous_revision() + 1);
   bytes_ += static_cast<int64_t>(record->key.size() + record->value.size());
-  steps_.push_back({record->key, node.SerializeAsString(), file.lease});
+  steps_.push_back({std::string(record->key), node.SerializeAsString(), file.lease});
   return absl::OkStatus();
 }
 
@@ -148,7 +149,7 @@ absl::Status RevertPlan::AddDirectory(const Pair& old_record, const Pair& record
   const Pair then = node.dir() ? old_record : nullptr;
   const Pair now = V2NodeOf(record).dir() ? record : nullptr;
   if (then && now ? then->lease == now->lease : then == now) return absl::OkStatus();
-  const std::string& key = (then ? then : now)->key;
+  const std::string key((then ? then : now)->key);
   const std::string path = key.substr(v2::kRecords.size());
   const std::string name = v2::Below(path);
   KEELSON_TRY_VALUE(ended, HasEnded(then ? then->lease : 0));
@@ -160,7 +161,7 @@ absl::Status RevertPlan::AddDirectory(const Pair& old_record, const Pair& record
     return Note(name, RevertChange::NONE, lease, {});
   if (!ended) {
     return Note(name, now ? RevertChange::UPDATE : RevertChange::CREATE, 0,
-                Step{key, then->value, then->lease});
+                Step{key, std::string(then->value), then->lease});
   }
   if (now || request_.ended_leases() != v1::RevertRequest::DETACH) {
     if (!now) skipped_[name] = then->lease;

@@ -49,7 +49,7 @@ class RevertPlan {
   }
   absl::Status CheckUnchanged();
   absl::Status AddKey(const Pair& then, const Pair& now);
-  absl::Status AddTtlOfFile(const storage::KeyValue& file);
+  absl::Status AddTtlOfFile(const storage::KeyValueRef& file);
   absl::Status AddParents();
   absl::Status AddDirectory(const Pair& old_record, const Pair& record);
   absl::Status CheckDirectoryIsImplied(const std::string& path, const Pair& then, const Pair& now);

@@ -25,7 +25,7 @@ class PairsAtRevision {
       page_ = *std::move(page);
       next_ = 0;
       is_last_page_ = page_.size() < kPage;
-      if (!is_last_page_) rest_.begin = page_.back()->key + '\0';
+      if (!is_last_page_) rest_.begin = std::string(page_.back()->key) + '\0';
     }
     return next_ < page_.size() ? page_[next_] : KeyValuePtr();
   }

@@ -43,7 +43,7 @@ absl::Status Operations::Range(const etcdserverpb::RangeRequest& request,
     if (!all.ok()) return all.status();
     count = *all;
   }
-  std::vector<const storage::KeyValue*> pairs;
+  std::vector<const storage::KeyValueRef*> pairs;
   pairs.reserve(found->size());
   for (const KeyValuePtr& kv : *found) pairs.push_back(kv.get());
   FillRangeResponse(request, std::move(pairs), count, response);
@@ -83,7 +83,7 @@ absl::Status Operations::Put(const etcdserverpb::PutRequest& request,
 absl::Status Operations::Delete(const etcdserverpb::DeleteRangeRequest& request,
                                 DeletedPairs* pairs) {
   etcdserverpb::DeleteRangeResponse* response = pairs->response();
-  std::function<void(const storage::KeyValue&)> keep;
+  std::function<void(const storage::KeyValueRef&)> keep;
   if (request.prev_kv() && want_pairs_) {
     keep = [pairs](const auto& pair) { pairs->Add(pair); };
   }

@@ -149,7 +149,7 @@ absl::Status EtcdLoader::TakeChange(const etcd::RevisionKey& at, const mvccpb::K
   }
   const auto put = batch_->Put(pair.key(), pair.value(), pair.lease());
   if (!put.ok()) return put.status();
-  const storage::KeyValue& now = *put->now;
+  const storage::KeyValueRef& now = *put->now;
   const bool fits = now.mod_revision == pair.mod_revision() &&
                     now.create_revision == pair.create_revision() && now.version == pair.version();
   return fits ? absl::OkStatus() : DoesNotFit(pair);

@@ -106,7 +106,7 @@ EtcdPages::Done EtcdPages::WriteOldest() {
     const auto pair = view_->Get(entry.key, view_->compact_revision());
     if (!pair.ok()) return pair.status();
     if (*pair == nullptr) return absl::DataLossError("the store lists a key that it cannot read");
-    AddVersion(at, etcd::ToRecord(storage::KeyValueRef(**pair)));
+    AddVersion(at, etcd::ToRecord(**pair));
   }
   return oldest_->done();
 }

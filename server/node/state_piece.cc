@@ -71,15 +71,15 @@ absl::StatusOr<bool> PieceHash::StepChanges(const storage::SliceBudget& budget) 
       return true;
     }
     last_revision_ = change.rev.main;
-    CountOff(storage::KeyValueRef(*change.now));
+    CountOff(*change.now);
     buffer_.clear();
     AppendNumber(static_cast<uint64_t>(change.rev.main), &buffer_);
     AppendNumber(static_cast<uint64_t>(change.rev.sub), &buffer_);
     buffer_.push_back(change.deleted ? 'd' : 'p');
     AppendText(change.now->key, &buffer_);
     crc_ = Crc32c(buffer_, crc_);
-    if (!change.deleted) Add(storage::KeyValueRef(*change.now));
-    if (change.prev != nullptr) Add(storage::KeyValueRef(*change.prev));
+    if (!change.deleted) Add(*change.now);
+    if (change.prev != nullptr) Add(*change.prev);
   }
   return changes_->done() || changes_->reached() >= piece_.revision;
 }

@@ -19,15 +19,15 @@ std::optional<v1::V2Event> RecordedEvent(Changes revision) {
     return !one.deleted && one.now->key == kEventKey;
   });
   v1::V2Event event;
-  if (change == revision.end() || !event.ParseFromString(change->now->value) ||
+  if (change == revision.end() || !event.ParseFromString(std::string(change->now->value)) ||
       event.node().modified_index() != change->rev.main) {
     return std::nullopt;
   }
   for (const storage::Change& one : revision) {
     if (one.now->key != event.node().key()) continue;
-    event.mutable_node()->set_value(one.now->value);
+    event.mutable_node()->set_value(std::string(one.now->value));
     if (one.prev != nullptr && event.has_prev_node())
-      event.mutable_prev_node()->set_value(one.prev->value);
+      event.mutable_prev_node()->set_value(std::string(one.prev->value));
   }
   return event;
 }
@@ -35,9 +35,9 @@ std::optional<v1::V2Event> RecordedEvent(Changes revision) {
 v1::V2Event EventOfV3Change(const storage::Change& change) {
   v1::V2Event event;
   event.set_action(change.deleted ? v1::V2Event::DELETE : v1::V2Event::SET);
-  *event.mutable_node() = FileOf(storage::KeyValueRef(*change.now));
+  *event.mutable_node() = FileOf(*change.now);
   if (change.prev == nullptr) return event;
-  *event.mutable_prev_node() = FileOf(storage::KeyValueRef(*change.prev));
+  *event.mutable_prev_node() = FileOf(*change.prev);
   event.mutable_node()->set_created_index(change.prev->create_revision);
   return event;
 }
@@ -59,8 +59,11 @@ absl::StatusOr<std::vector<v1::V2Event>> EventsOfPiece(const storage::ReadView& 
   KEELSON_TRY_VALUE(now, view.Get(key, at.main));
   KEELSON_TRY_VALUE(before, view.Get(key, at.main - 1));
   const bool deleted = now == nullptr;
-  if (deleted && before != nullptr)
-    now = std::make_shared<storage::KeyValue>(storage::KeyValue{key, ""});
+  if (deleted && before != nullptr) {
+    storage::KeyValueRef tombstone;
+    tombstone.key = key;
+    now = storage::SharePair(tombstone);
+  }
   if (now != nullptr) whole.push_back({at, deleted, std::move(now), std::move(before)});
   return EventsOf(whole);
 }
@@ -79,7 +82,7 @@ std::vector<v1::V2Event> EventsOf(Changes changes) {
       continue;
     }
     for (const storage::Change& change : revision) {
-      const std::string& key = change.now->key;
+      const std::string_view key = change.now->key;
       if (key != "/" && IsPath(key)) events.push_back(EventOfV3Change(change));
     }
   }

@@ -44,7 +44,7 @@ absl::StatusOr<std::optional<v1::V2Node>> FindNode(const KeyReader& reader, std:
   KEELSON_TRY_VALUE(stored, reader.get(RecordKey(path)));
   std::optional<v1::V2Node> record = stored != nullptr ? DecodeRecord(stored->value) : std::nullopt;
   if (pair != nullptr) {
-    v1::V2Node file = FileOf(storage::KeyValueRef(*pair));
+    v1::V2Node file = FileOf(*pair);
     if (record) AddRecordToFile(*record, &file);
     return file;
   }
@@ -54,7 +54,7 @@ absl::StatusOr<std::optional<v1::V2Node>> FindNode(const KeyReader& reader, std:
   }
   KEELSON_TRY_VALUE(first, reader.first_below(Below(path)));
   if (first == nullptr) return std::nullopt;
-  return ImpliedDirectory(path, storage::KeyValueRef(*first));
+  return ImpliedDirectory(path, *first);
 }
 
 absl::StatusOr<v1::V2Error> ExplainMissing(const KeyReader& reader, std::string_view path) {

@@ -83,7 +83,7 @@ void AuthorityState::Load(const storage::ReadView& view) {
   for (const auto& pair : *all_revoked) {
     v1::RevokedKey revoked;
     if (!ReadStored(codec_, pair->value, &revoked)) continue;
-    const std::string key = pair->key.substr(kRevokedKeys.size());
+    const std::string key(pair->key.substr(kRevokedKeys.size()));
     if (key.size() == 2 * Sha256::kDigestBytes) revoked_.insert(DigestFromHex(key));
     revoked_until_.emplace_back(pair->key, revoked.until());
   }

@@ -49,7 +49,7 @@ absl::Status RangeReader::Begin() {
     if (!kv.ok()) return kv.status();
     count_ = *kv != nullptr ? 1 : 0;
     if (*kv == nullptr) return absl::OkStatus();
-    const storage::KeyValueRef pair(**kv);
+    const storage::KeyValueRef& pair = **kv;
     if (PassesFilter(request_, pair)) Take(pair);
     return absl::OkStatus();
   }
@@ -227,7 +227,7 @@ absl::StatusOr<AnswerSource::Part> RangeReader::EncodeSome(const storage::SliceB
       entry.pair.value = (*stored)->value;
     }
     if (request_.keys_only()) entry.pair.value.clear();
-    AppendPairField(storage::KeyValueRef(entry.pair), part.get());
+    AppendPairField(entry.pair, part.get());
   }
   return part;
 }

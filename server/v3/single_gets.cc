@@ -24,7 +24,7 @@ GetResponse EncodeGet(const etcdserverpb::RangeRequest& request,
                       const absl::StatusOr<storage::KeyValuePtr>& found) {
   if (!found.ok()) return found.status();
   std::optional<storage::KeyValueRef> shown;
-  if (*found != nullptr && PassesFilter(request, storage::KeyValueRef(**found))) {
+  if (*found != nullptr && PassesFilter(request, **found)) {
     shown.emplace(**found);
     if (request.keys_only()) shown->value = {};
   }

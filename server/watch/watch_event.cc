@@ -11,7 +11,7 @@ namespace {
 // What an event costs besides keys and values: itself, its share of the ring, allocator overhead.
 constexpr size_t kOverhead = 160;
 
-size_t PairSize(const storage::KeyValue& pair) {
+size_t PairSize(const storage::KeyValueRef& pair) {
   return (pair.key.empty() ? 0 : wire::BytesSize(pair.key.size())) +
          wire::NumberSize(static_cast<uint64_t>(pair.create_revision)) +
          wire::NumberSize(static_cast<uint64_t>(pair.mod_revision)) +
@@ -21,7 +21,7 @@ size_t PairSize(const storage::KeyValue& pair) {
 }
 
 // A pair as a message field of the event.
-void AppendPair(uint32_t field, const storage::KeyValue& pair, std::string* out) {
+void AppendPair(uint32_t field, const storage::KeyValueRef& pair, std::string* out) {
   wire::AppendLength(field, PairSize(pair), out);
   if (!pair.key.empty()) wire::AppendBytes(1, pair.key, out);
   wire::AppendNumber(2, static_cast<uint64_t>(pair.create_revision), out);
@@ -34,13 +34,13 @@ void AppendPair(uint32_t field, const storage::KeyValue& pair, std::string* out)
 // Sizes first: large values are copied once.
 std::string EncodeEvent(const storage::Change& change, bool with_previous) {
   const uint64_t type = change.deleted ? 1 : 0;
-  storage::KeyValue gone;
+  storage::KeyValueRef gone;
   if (change.deleted) {
     // Of a deleted key only its name and the revision of the delete are told.
     gone.key = change.now->key;
     gone.mod_revision = change.rev.main;
   }
-  const storage::KeyValue& now = change.deleted ? gone : *change.now;
+  const storage::KeyValueRef& now = change.deleted ? gone : *change.now;
   const size_t size = wire::NumberSize(type) + wire::BytesSize(PairSize(now)) +
                       (with_previous ? wire::BytesSize(PairSize(*change.prev)) : 0);
   std::string element;

@@ -55,7 +55,7 @@ absl::Status AttachSession(const v1::ZooKeeperEntry& entry, storage::ApplyBatch&
   KEELSON_TRY_VALUE(record, batch.Get(keys::SessionKey(entry.session())));
   v1::ZooKeeperSession session;
   if (record == nullptr || record->lease != entry.session() ||
-      !session.ParseFromString(record->value) ||
+      !session.ParseFromString(std::string(record->value)) ||
       session.password_hash() != entry.attach().password_hash()) {
     result->set_outcome(Result::EXPIRED);
     return absl::OkStatus();

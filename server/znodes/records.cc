@@ -2,6 +2,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/view.h"
 #include "proto/keelson/zookeeper_keys.h"
 #include "server/znodes/acl.h"
 #include "server/znodes/path.h"
@@ -12,9 +13,11 @@ namespace keelson::server::zookeeper {
 absl::StatusOr<MaybeZnode> DecodeZnode(const absl::StatusOr<storage::KeyValuePtr>& pair) {
   if (!pair.ok()) return pair.status();
   absl::StatusOr<MaybeZnode> node = MaybeZnode();
-  if (*pair == nullptr || node->emplace().ParseFromString((*pair)->value)) return node;
+  if (*pair == nullptr) return node;
+  const std::string_view record = (*pair)->value;
+  if (node->emplace().ParseFromArray(record.data(), static_cast<int>(record.size()))) return node;
   return absl::DataLossError(
-      absl::StrCat("the record of a znode is damaged: ", absl::CHexEscape((*pair)->key)));
+      absl::StrCat("the record of a znode is damaged: ", absl::CHexEscape(ToAbsl((*pair)->key))));
 }
 
 v1::Znode FixedZnode(std::string_view path) {

@@ -49,8 +49,8 @@ void Dispatcher::BeginSlice(std::span<const storage::Change> changes) {
 
 void Dispatcher::AdvanceTo(int64_t revision) {
   for (; !rest_.empty() && rest_.front().rev.main <= revision; rest_ = rest_.subspan(1)) {
-    const std::string& key = rest_.front().now->key;
-    if (key.starts_with(zookeeper_keys::kSessions)) DispatchSession(key);
+    const std::string_view key = rest_.front().now->key;
+    if (key.starts_with(zookeeper_keys::kSessions)) DispatchSession(std::string(key));
     if (watches_.watches() > 0 && key.starts_with(zookeeper_keys::kStat))
       DispatchNode(rest_.front());
   }

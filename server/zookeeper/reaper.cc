@@ -29,7 +29,7 @@ absl::Status Reaper::FindDue(v1::ZooKeeperEntry::Reap* due) {
   std::vector<storage::KeyValuePtr> found;
   KEELSON_TRY(cursor_->Next(kSlice, &found));
   for (const storage::KeyValuePtr& pair : found) {
-    std::string path = pair->key.substr(zookeeper_keys::kExpiring.size());
+    std::string path(pair->key.substr(zookeeper_keys::kExpiring.size()));
     KEELSON_TRY_VALUE(node, ReadZnode(*view, path, 0));
     if (node && IsDue(*node, node_.loop().WallMillis())) due->add_path(std::move(path));
   }

@@ -56,12 +56,11 @@ absl::StatusOr<PutResult> ApplyBatch::Put(std::string_view key, std::string_view
 absl::StatusOr<KeyValuePtr> ApplyBatch::Delete(std::string_view key) { return batch_->Delete(key); }
 
 absl::Status ApplyBatch::ForEach(const KeyRange& range, PairVisitor visit) {
-  return batch_->ForEachVersion(range,
-                                [visit](const VersionPtr& one) { return visit(*Shown(one)); });
+  return batch_->ForEachVersion(range, [visit](const VersionPtr& one) { return visit(*one); });
 }
 
 absl::StatusOr<int64_t> ApplyBatch::DeleteRange(
-    const KeyRange& range, const std::function<void(const KeyValue&)>& removed) {
+    const KeyRange& range, const std::function<void(const KeyValueRef&)>& removed) {
   return batch_->DeleteRange(range, removed);
 }
 

@@ -110,7 +110,7 @@ class ApplyBatch {
                                                  uint64_t limit = 0);
   // Shows the present pairs of the range in key order, until `visit` returns an error. It holds
   // only a few of them at a time. `visit` may change the key that it is shown, but no later one.
-  using PairVisitor = absl::FunctionRef<absl::Status(const KeyValue& pair)>;
+  using PairVisitor = absl::FunctionRef<absl::Status(const KeyValueRef& pair)>;
   absl::Status ForEach(const KeyRange& range, PairVisitor visit);
   absl::StatusOr<int64_t> Count(const KeyRange& range, int64_t at = 0);
 
@@ -121,7 +121,7 @@ class ApplyBatch {
   // Removes every key of the range, and returns their number. Shows each one to `removed`, which
   // may be empty, in key order.
   absl::StatusOr<int64_t> DeleteRange(const KeyRange& range,
-                                      const std::function<void(const KeyValue&)>& removed = {});
+                                      const std::function<void(const KeyValueRef&)>& removed = {});
 
   // History below `revision` is gone for every later read, at once. Physical removal is a
   // background matter. REQUIRES: compact_revision() < revision <= revision(), no change in the

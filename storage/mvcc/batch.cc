@@ -155,7 +155,7 @@ absl::StatusOr<PutResult> Batch::Put(std::string_view key, std::string_view valu
   pair.version = IsLive(replaced) ? replaced->version + 1 : 1;
   VersionPtr now =
       MakeVersion(pair, sub_, PushVersion(replaced.get(), next_change(), state_.compact_revision));
-  PutResult result{PairOf(replaced), Shown(now)};
+  PutResult result{PairOf(replaced), now};
   Install(std::move(now), std::move(replaced));
   return result;
 }

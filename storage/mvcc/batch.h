@@ -53,7 +53,7 @@ class Batch {
   absl::Status ForEachVersion(KeyRange range,
                               absl::FunctionRef<absl::Status(const VersionPtr&)> visit);
   absl::StatusOr<int64_t> DeleteRange(const KeyRange& range,
-                                      const std::function<void(const KeyValue&)>& removed);
+                                      const std::function<void(const KeyValueRef&)>& removed);
   absl::Status SetCompactRevision(int64_t revision);
   void SkipRevisions(int64_t revisions);
   absl::Status TakeOver(Revision at, std::string_view key, const KeyValue* pair);

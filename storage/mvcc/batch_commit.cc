@@ -74,7 +74,7 @@ void Batch::WriteRecords() {
 }
 
 Change Batch::ChangeOf(const BufferedChange& change) {
-  return {change.now->mod(), change.now->deleted(), Shown(change.now), PairOf(change.replaced)};
+  return {change.now->mod(), change.now->deleted(), change.now, PairOf(change.replaced)};
 }
 
 void Batch::NoteKey(std::string_view key, bool exists) {

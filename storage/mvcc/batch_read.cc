@@ -131,7 +131,7 @@ absl::StatusOr<std::vector<KeyValuePtr>> Batch::Range(const KeyRange& range, int
   if (!status.ok()) return status;
   std::vector<KeyValuePtr> result;
   status = Walk(range, at, [&](VersionPtr pair) {
-    result.push_back(Shown(std::move(pair)));
+    result.push_back(std::move(pair));
     return limit == 0 || result.size() < limit;
   });
   if (!status.ok()) return status;
@@ -158,12 +158,12 @@ absl::Status Batch::ForEachVersion(KeyRange range,
 }
 
 absl::StatusOr<int64_t> Batch::DeleteRange(const KeyRange& range,
-                                           const std::function<void(const KeyValue&)>& removed) {
+                                           const std::function<void(const KeyValueRef&)>& removed) {
   int64_t count = 0;
   const auto remove = [&](const VersionPtr& version) -> absl::Status {
     KEELSON_TRY(Charge(1));
     KEELSON_TRY(Remove(version));
-    if (removed) removed(*Shown(version));
+    if (removed) removed(*version);
     ++count;
     return absl::OkStatus();
   };

@@ -86,7 +86,7 @@ class HistoryCursorImpl : public HistoryCursor {
     if (auto open = unresolved_.find(ToAbsl(key)); open != unresolved_.end()) {
       Change& earlier = pending_[open->second - first_number_];
       if (!IsLive(replaced) || replaced->mod() != earlier.rev) return Damaged();
-      earlier.now = Shown(replaced);
+      earlier.now = replaced;
       unresolved_.erase(open);
     }
     Change change;
@@ -95,9 +95,9 @@ class HistoryCursorImpl : public HistoryCursor {
     if (with_previous_ && change.rev.main > view_->compact_revision())
       change.prev = PairOf(std::move(replaced));
     if (record.buffered != nullptr) {
-      change.now = Shown(record.buffered->now);
+      change.now = record.buffered->now;
     } else if (change.deleted) {
-      change.now = Shown(MakeTombstone(key, change.rev, {}));
+      change.now = MakeTombstone(key, change.rev, {});
     } else {
       unresolved_[ToAbsl(key)] = first_number_ + pending_.size();
     }
@@ -137,7 +137,7 @@ class HistoryCursorImpl : public HistoryCursor {
     if (*version == nullptr || (*version)->mod() != change.rev || (*version)->deleted()) {
       return Damaged();
     }
-    change.now = Shown(*std::move(version));
+    change.now = *std::move(version);
     unresolved_.erase(key);
     return absl::OkStatus();
   }

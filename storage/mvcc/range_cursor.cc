@@ -24,16 +24,7 @@ class RangeCursorImpl : public RangeCursor {
   }
 
   absl::Status Next(const SliceBudget& budget, std::vector<KeyValuePtr>* out) override {
-    return Visit(budget, [out](const KeyValueRef& pair) {
-      auto kv = std::make_shared<KeyValue>();
-      kv->key = std::string(pair.key);
-      kv->value = std::string(pair.value);
-      kv->create_revision = pair.create_revision;
-      kv->mod_revision = pair.mod_revision;
-      kv->version = pair.version;
-      kv->lease = pair.lease;
-      out->push_back(std::move(kv));
-    });
+    return Visit(budget, [out](const KeyValueRef& pair) { out->push_back(SharePair(pair)); });
   }
 
   absl::StatusOr<int64_t> CountNext(const SliceBudget& budget) override {

@@ -1,6 +1,29 @@
 #include "storage/mvcc/types.h"
 
+#include <algorithm>
+#include <new>
+
 namespace keelson::storage {
+
+KeyValuePtr SharePair(const KeyValueRef& pair) {
+  void* const memory = ::operator new(sizeof(SharedPair) + pair.key.size() + pair.value.size());
+  char* const key = static_cast<char*>(memory) + sizeof(SharedPair);
+  char* const value = std::copy(pair.key.begin(), pair.key.end(), key);
+  std::copy(pair.value.begin(), pair.value.end(), value);
+  auto* const shared = new (memory) SharedPair{pair};
+  shared->key = {key, pair.key.size()};
+  shared->value = {value, pair.value.size()};
+  return KeyValuePtr(shared);
+}
+
+KeyValue CopyPair(const KeyValueRef& pair) {
+  return {.key = std::string(pair.key),
+          .value = std::string(pair.value),
+          .create_revision = pair.create_revision,
+          .mod_revision = pair.mod_revision,
+          .version = pair.version,
+          .lease = pair.lease};
+}
 
 KeyRange KeyRange::Single(std::string_view key) {
   KeyRange range;

@@ -1,12 +1,14 @@
 // Value types of the multi-version store. No protobuf, no RocksDB.
 #pragma once
 
+#include <atomic>
 #include <compare>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "storage/mvcc/ref_ptr.h"
 
 namespace keelson::storage {
 
@@ -30,7 +32,7 @@ struct KeyValue {
   bool operator==(const KeyValue&) const = default;
 };
 
-// A version as a visitor of a range sees it: the bytes are the database's, valid during the visit.
+// A version that does not own its bytes. A visitor may use them only during the visit.
 struct KeyValueRef {
   std::string_view key;
   std::string_view value;
@@ -40,18 +42,29 @@ struct KeyValueRef {
   int64_t lease = 0;
 
   KeyValueRef() = default;
-  explicit KeyValueRef(const KeyValue& kv)
+  KeyValueRef(const KeyValue& kv)
       : key(kv.key),
         value(kv.value),
         create_revision(kv.create_revision),
         mod_revision(kv.mod_revision),
         version(kv.version),
         lease(kv.lease) {}
+  KeyValueRef(const KeyValue&&) = delete;  // The views would dangle.
+  bool operator==(const KeyValueRef&) const = default;
+};
+
+// The key and the value lie behind it, in the same allocation.
+struct SharedPair : KeyValueRef {
+  mutable std::atomic<uint32_t> references{1};
 };
 
 // Shared and never changed once published: the same object serves the answer of a put, the previous
-// value of the next one, and every watcher.
-using KeyValuePtr = std::shared_ptr<const KeyValue>;
+// value of the next one, and every watcher. `key` and `value` are valid while a pointer exists.
+using KeyValuePtr = RefPtr<SharedPair>;
+
+// Both copy the key and the value. SharePair makes one allocation.
+KeyValuePtr SharePair(const KeyValueRef& pair);
+KeyValue CopyPair(const KeyValueRef& pair);
 
 // The keys k with begin <= k and, where there is an end, k < end.
 struct KeyRange {

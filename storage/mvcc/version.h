@@ -15,7 +15,6 @@
 // Values, safe on any thread.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <string_view>
 
@@ -39,10 +38,6 @@ using Jumps = absl::InlinedVector<Jump, 16>;
 // Later than every change.
 inline constexpr Revision kNewest{INT64_MAX, INT64_MAX};
 
-struct SharedPair : KeyValueRef {
-  mutable std::atomic<uint32_t> references{1};
-};
-
 // One allocation, made by codec.h: these fields, the key, and the record of "latest", which ends
 // with the value. A tombstone has only a key and a revision.
 struct Version : SharedPair {
@@ -63,14 +58,9 @@ inline void FetchVersion(const Version* version, size_t lines) {
 
 inline bool IsLive(const VersionPtr& version) { return version != nullptr && !version->deleted(); }
 
-inline KeyValuePtr Shown(const VersionPtr& v) {
-  return std::make_shared<KeyValue>(KeyValue{std::string(v->key), std::string(v->value),
-                                             v->create_revision, v->mod_revision, v->version,
-                                             v->lease});
-}
 // Null for a tombstone.
 inline KeyValuePtr PairOf(VersionPtr version) {
-  return IsLive(version) ? Shown(std::move(version)) : nullptr;
+  return IsLive(version) ? std::move(version) : nullptr;
 }
 
 // Depth and jumps of a version at `mod` that supersedes `parent` (may be null). What a store

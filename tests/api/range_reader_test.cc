@@ -21,7 +21,8 @@ using storage::StoreHarness;
 
 constexpr storage::SliceBudget kNoLimit{.max_keys = 0, .max_bytes = 0, .max_micros = 0};
 
-bool Less(const RangeRequest& request, const storage::KeyValue& a, const storage::KeyValue& b) {
+bool Less(const RangeRequest& request, const storage::KeyValueRef& a,
+          const storage::KeyValueRef& b) {
   switch (request.sort_target()) {
     case RangeRequest::VERSION:
       return a.version < b.version;
@@ -68,8 +69,8 @@ RangeResponse Plainly(const storage::ReadView& view, const RangeRequest& request
   }
   for (const auto& kv : found) {
     auto* out = response.add_kvs();
-    out->set_key(kv->key);
-    if (!request.keys_only()) out->set_value(kv->value);
+    out->set_key(std::string(kv->key));
+    if (!request.keys_only()) out->set_value(std::string(kv->value));
     out->set_create_revision(kv->create_revision);
     out->set_mod_revision(kv->mod_revision);
     out->set_version(kv->version);

@@ -12,9 +12,10 @@ namespace {
 
 using etcdserverpb::Compare;
 
-storage::KeyValue Pair() {
-  return {
+storage::KeyValueRef Pair() {
+  static const storage::KeyValue pair{
       .key = "k", .value = "m", .create_revision = 5, .mod_revision = 7, .version = 3, .lease = 9};
+  return pair;
 }
 
 Compare With(Compare::CompareTarget target) {
@@ -25,7 +26,7 @@ Compare With(Compare::CompareTarget target) {
 }
 
 // Which of the four results hold: "=", "!", ">", "<".
-std::string Holding(Compare compare, const storage::KeyValue* kv) {
+std::string Holding(Compare compare, const storage::KeyValueRef* kv) {
   std::string holding;
   const std::pair<Compare::CompareResult, char> results[] = {{Compare::EQUAL, '='},
                                                              {Compare::NOT_EQUAL, '!'},
@@ -39,7 +40,7 @@ std::string Holding(Compare compare, const storage::KeyValue* kv) {
 }
 
 TEST(CompareTest, EachTargetComparesItsOwnField) {
-  const storage::KeyValue pair = Pair();
+  const storage::KeyValueRef pair = Pair();
   Compare version = With(Compare::VERSION), create = With(Compare::CREATE),
           mod = With(Compare::MOD), lease = With(Compare::LEASE), value = With(Compare::VALUE);
   version.set_version(3);
@@ -55,7 +56,7 @@ TEST(CompareTest, EachTargetComparesItsOwnField) {
 }
 
 TEST(CompareTest, ValuesCompareAsUnsignedBytes) {
-  storage::KeyValue pair = Pair();
+  storage::KeyValueRef pair = Pair();
   pair.value = "\xff";
   Compare value = With(Compare::VALUE);
   value.set_value("a");
@@ -77,7 +78,7 @@ TEST(CompareTest, AMissingKeyCountsAsZeroesButHasNoValue) {
 }
 
 TEST(CompareTest, AnOperandThatDoesNotFitTheTargetCountsAsZeroOrEmpty) {
-  const storage::KeyValue pair = Pair();
+  const storage::KeyValueRef pair = Pair();
   Compare mod = With(Compare::MOD);
   mod.set_version(7);
   EXPECT_EQ(Holding(mod, &pair), "!>");

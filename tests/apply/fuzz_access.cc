@@ -96,8 +96,9 @@ class Run {
     const ApplyResult result = machine_.ApplyEntry(entry_, &changes);
     entry_.Clear();
     for (const storage::Change& change : changes) {
-      leases_.erase(change.now->key);
-      if (!change.deleted && change.now->lease != 0) leases_[change.now->key] = change.now->lease;
+      const std::string key(change.now->key);
+      leases_.erase(key);
+      if (!change.deleted && change.now->lease != 0) leases_[key] = change.now->lease;
     }
     Compare(result.status, lacks, request);
     if (!result.status.ok()) return;

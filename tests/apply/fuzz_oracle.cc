@@ -85,7 +85,7 @@ void FuzzOracle::Fold(const std::vector<storage::Change>& changes) {
   for (const storage::Change& change : changes) {
     KEELSON_CHECK(change.rev.main == revision, "a request makes one revision");
     KEELSON_CHECK(change.rev.sub == sub++, "changes of a revision are counted");
-    const storage::KeyValue& now = *change.now;
+    const storage::KeyValue now = storage::CopyPair(*change.now);
     const auto old = state.find(now.key);
     KEELSON_CHECK((old != state.end()) == (change.prev != nullptr), "prev is what was there");
     if (change.prev) KEELSON_CHECK(*change.prev == old->second, "prev is what was there");

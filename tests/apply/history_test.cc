@@ -66,7 +66,8 @@ class HistoryTest : public testing::Test {
     Values values;
     const auto pairs = machine_.store().NewBatch()->Range(storage::KeyRange::All());
     for (const auto& pair : pairs.value()) {
-      values[pair->key] = pair->value + (pair->lease == 0 ? "" : absl::StrCat("@", pair->lease));
+      values[std::string(pair->key)] =
+          std::string(pair->value) + (pair->lease == 0 ? "" : absl::StrCat("@", pair->lease));
     }
     return values;
   }

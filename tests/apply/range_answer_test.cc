@@ -27,8 +27,9 @@ class RangeAnswerTest : public ::testing::Test {
   // The keys of the answer, in order.
   std::string Answer(const RangeRequest& request) {
     const uint64_t wanted = KeysToRead(request);
-    std::vector<const storage::KeyValue*> found;
-    for (const auto& pair : pairs_) {
+    const std::vector<storage::KeyValueRef> pairs(pairs_.begin(), pairs_.end());
+    std::vector<const storage::KeyValueRef*> found;
+    for (const auto& pair : pairs) {
       if (wanted == 0 || found.size() < wanted) found.push_back(&pair);
     }
     response_.Clear();

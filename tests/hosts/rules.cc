@@ -21,14 +21,14 @@ void Rules::OnApplied(std::span<const storage::Change> changes) {
       revision_ = revision;
     }
     revision = change.rev.main;
-    const std::string& key = change.now->key;
-    const absl::Status read =
-        truth_.Apply(key, change.deleted ? nullptr : &change.now->value, revision);
+    const std::string key(change.now->key);
+    const std::string value(change.now->value);
+    const absl::Status read = truth_.Apply(key, change.deleted ? nullptr : &value, revision);
     if (!read.ok()) Broken(absl::StrCat("a written record is unreadable: ", read.message()));
     if (change.deleted || change.now->lease != 0) {
       pairs_.erase(key);
     } else {
-      pairs_[key] = change.now->value;
+      pairs_[key] = value;
     }
     const auto parsed = model::ParseKey(key);
     if (parsed) Count(*parsed, change.deleted);

@@ -19,7 +19,7 @@ void ExpectSameAt(const ReadView& view, const Model& model, int64_t at, std::mt1
     auto kv = view.Get(key, at);
     ASSERT_TRUE(kv.ok()) << kv.status();
     std::optional<KeyValue> got;
-    if (*kv) got = **kv;
+    if (*kv) got = CopyPair(**kv);
     EXPECT_EQ(got, model.Get(key, at)) << key << " at " << at;
   }
   const KeyRange range = random() % 2 == 0 ? KeyRange::All() : RandomRange(random, space);
@@ -68,7 +68,7 @@ std::vector<KeyValue> ReadAll(RangeCursor& cursor, uint64_t slice_keys) {
     EXPECT_TRUE(status.ok()) << status;
     EXPECT_LE(slice.size(), slice_keys);
     if (!status.ok()) break;
-    for (const KeyValuePtr& kv : slice) result.push_back(*kv);
+    for (const KeyValuePtr& kv : slice) result.push_back(CopyPair(*kv));
   }
   return result;
 }
@@ -118,7 +118,7 @@ void ExpectSame(MvccStore& store, const Model& model, std::mt19937_64& random,
   for (int i = 0; i < 8; ++i) {
     const std::string key = RandomKey(random, space);
     const KeyValuePtr pair = store.GetNewest(key).value();
-    EXPECT_EQ(pair ? std::optional(*pair) : std::nullopt, model.Get(key, 0)) << key;
+    EXPECT_EQ(pair ? std::optional(CopyPair(*pair)) : std::nullopt, model.Get(key, 0)) << key;
   }
   EXPECT_EQ(store.db_size(), model.DbSize());
   EXPECT_EQ(store.key_count(), static_cast<int64_t>(model.Range(KeyRange::All()).size()));

@@ -54,12 +54,12 @@ Step RandomOther(std::mt19937_64& random, const KeySpace& space, const Model& mo
 
 std::vector<KeyValue> Values(const std::vector<KeyValuePtr>& pairs) {
   std::vector<KeyValue> result;
-  for (const KeyValuePtr& kv : pairs) result.push_back(*kv);
+  for (const KeyValuePtr& kv : pairs) result.push_back(CopyPair(*kv));
   return result;
 }
 
 std::optional<KeyValue> Value(const KeyValuePtr& kv) {
-  return kv == nullptr ? std::nullopt : std::optional<KeyValue>(*kv);
+  return kv == nullptr ? std::nullopt : std::optional<KeyValue>(CopyPair(*kv));
 }
 
 void ExecuteRead(const Step& step, ApplyBatch& batch, Model* model) {
@@ -67,7 +67,7 @@ void ExecuteRead(const Step& step, ApplyBatch& batch, Model* model) {
     auto kv = batch.Get(step.key, step.number);
     ASSERT_TRUE(kv.ok()) << kv.status();
     if (model) {
-      EXPECT_EQ(Value(*kv), model->Get(step.key, step.number));
+      EXPECT_EQ(Value(CopyPair(*kv)), model->Get(step.key, step.number));
     }
   } else if (step.kind == StepKind::kRange) {
     auto pairs = batch.Range(step.range, step.number);
@@ -108,8 +108,8 @@ void ExecuteChange(const Step& step, ApplyBatch& batch, Model* model) {
     }
   } else {
     std::vector<KeyValue> pairs;
-    auto removed =
-        batch.DeleteRange(step.range, [&](const KeyValue& pair) { pairs.push_back(pair); });
+    auto removed = batch.DeleteRange(
+        step.range, [&](const KeyValueRef& pair) { pairs.push_back(CopyPair(pair)); });
     ASSERT_TRUE(removed.ok()) << removed.status();
     if (model) {
       EXPECT_EQ(*removed, std::ssize(pairs));

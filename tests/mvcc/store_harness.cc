@@ -89,7 +89,7 @@ void StoreHarness::Settle() {
 std::string StoreHarness::Value(const std::string& key, int64_t revision) {
   auto kv = store_->View()->Get(key, revision);
   EXPECT_TRUE(kv.ok()) << kv.status();
-  return kv.ok() && *kv ? (*kv)->value : "-";
+  return kv.ok() && *kv ? std::string((*kv)->value) : "-";
 }
 
 std::vector<Change> StoreHarness::History(int64_t from) {

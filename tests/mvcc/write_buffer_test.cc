@@ -29,6 +29,23 @@ class WriteBufferTest : public ::testing::Test {
   int64_t first_ = 0;
 };
 
+TEST_F(WriteBufferTest, ReadersShareOnePairThatOutlivesAnOverwrite) {
+  const KeyValuePtr pair = store_->GetNewest("a").value();
+  EXPECT_EQ(store_->View()->Get("a").value().get(), pair.get());
+  EXPECT_EQ(store_.History(first_).back().now.get(), pair.get());
+  store_.Put("a", "4");
+  ASSERT_EQ(store_.Flush(), absl::OkStatus());
+  EXPECT_EQ(pair->value, "3");
+}
+
+TEST(SharedPairTest, OwnsACopyOfItsKeyAndValue) {
+  const KeyValue expected{"key", "value", 2, 3, 4, 5};
+  KeyValue source = expected;
+  const KeyValuePtr pair = SharePair(source);
+  source.key[0] = source.value[0] = 'x';
+  EXPECT_EQ(CopyPair(*pair), expected);
+}
+
 TEST_F(WriteBufferTest, OverwritingAddsToWhatIsUnflushedOnlyTheHistory) {
   const uint64_t before = store_->unflushed_bytes();
   for (int i = 0; i < 100; ++i) store_.Put("a", std::string(10'000, 'x'));

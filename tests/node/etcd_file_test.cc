@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/view.h"
 #include "server/etcd/etcd_backup.h"
 #include "server/etcd/etcd_file_stream.h"
 #include "storage/fs/faulty_fs.h"
@@ -107,8 +108,8 @@ class EtcdFileTest : public ::testing::Test {
     std::vector<storage::Change> changes;
     while (!history->done() && history->Next(all, &changes).ok()) continue;
     for (const storage::Change& change : changes) {
-      absl::StrAppend(&text, change.rev.main, ".", change.rev.sub, " ", change.now->key, " ",
-                      change.now->version, " ", change.prev != nullptr, "\n");
+      absl::StrAppend(&text, change.rev.main, ".", change.rev.sub, " ", ToAbsl(change.now->key),
+                      " ", change.now->version, " ", change.prev != nullptr, "\n");
     }
     const auto lease = [&](int64_t id, std::string_view record) {
       text.append(absl::StrCat(id, " ")).append(record).append("\n");
@@ -191,8 +192,7 @@ TEST_F(EtcdFileTest, ExtrasCountOnlyWhileTheContentIsUnchanged) {
   EXPECT_TRUE(has_extra(FileWith("members", "id", "a member")));
   EXPECT_TRUE(has_extra(FileWith(etcd::kMeta, "consistent_index", etcd::BigEndian(9))));
   const storage::KeyValue pair{"k", "v", 2, 2, 1, 0};
-  EXPECT_FALSE(has_extra(
-      FileWith(etcd::kPairs, etcd::ToKey({{2, 0}}), etcd::ToRecord(storage::KeyValueRef(pair)))));
+  EXPECT_FALSE(has_extra(FileWith(etcd::kPairs, etcd::ToKey({{2, 0}}), etcd::ToRecord(pair))));
   EXPECT_FALSE(has_extra(FileWith(etcd::kLeases, etcd::BigEndian(1), "\x08\x01\x10\x05")));
   EXPECT_FALSE(has_extra(FileWith(etcd::kAuth, etcd::kAuthRevision, etcd::BigEndian(2))));
   EXPECT_FALSE(has_extra(FileWith(etcd::kMeta, etcd::kScheduledCompaction, etcd::ToKey({{1, 0}}))));

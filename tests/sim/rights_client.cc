@@ -68,13 +68,14 @@ void RightsClient::Start() {
 
 void RightsClient::OnApplied(SimMember& member, std::span<const storage::Change> changes) {
   for (const storage::Change& change : changes) {
-    const std::string& key = change.now->key;
+    const std::string key(change.now->key);
+    const std::string value(change.now->value);
     if (!key.starts_with('g')) continue;
     const server::AccessTable& table = member.node().access();
     readable_[change.rev.main] = MayUse(table, key, false);
-    if (!change.now->value.starts_with(kUser)) continue;
+    if (!value.starts_with(kUser)) continue;
     if (!MayUse(table, key, true)) {
-      cluster_.truth().Violated(absl::StrCat(change.now->value, " was written to ", key,
+      cluster_.truth().Violated(absl::StrCat(value, " was written to ", key,
                                              " although no right allows it there in the log"));
     }
     cluster_.Count("writes by a right");

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/view.h"
 #include "proto/keelson/zookeeper_keys.h"
 
 namespace keelson::sim {
@@ -56,9 +57,10 @@ void Truth::OnApplied(const std::string& member, std::span<const storage::Change
     if (known != revisions_.end()) {
       if (!std::equal(part.begin(), part.end(), known->second.begin(), known->second.end(), Same)) {
         Violated(absl::StrCat(member, " applied other changes at revision ", revision,
-                              " than were applied before: ", part[0].now->key, "=",
-                              part[0].now->value, " after ", known->second[0].now->key, "=",
-                              known->second[0].now->value));
+                              " than were applied before: ", ToAbsl(part[0].now->key), "=",
+                              ToAbsl(part[0].now->value), " after ",
+                              ToAbsl(known->second[0].now->key), "=",
+                              ToAbsl(known->second[0].now->value)));
       }
       continue;
     }
@@ -69,16 +71,16 @@ void Truth::OnApplied(const std::string& member, std::span<const storage::Change
     revisions_[revision].assign(part.begin(), part.end());
     applied_at_[revision] = world_.now();
     for (const storage::Change& change : part) {
-      std::optional<storage::KeyValue> kv;
-      if (!change.deleted) kv = *change.now;
-      versions_[change.now->key].push_back({revision, kv});
-      if (change.deleted || change.now->value.empty() || values_repeat_) continue;
-      if (IsZooKeeperRecord(change.now->key)) continue;
-      if (!values_.emplace(change.now->value, revision).second) {
-        Violated(absl::StrCat("the write of ", change.now->value, " happened twice"));
+      const storage::KeyValue pair = storage::CopyPair(*change.now);
+      versions_[pair.key].push_back(
+          {revision, change.deleted ? std::nullopt : std::optional(pair)});
+      if (change.deleted || pair.value.empty() || values_repeat_) continue;
+      if (IsZooKeeperRecord(pair.key)) continue;
+      if (!values_.emplace(pair.value, revision).second) {
+        Violated(absl::StrCat("the write of ", pair.value, " happened twice"));
       }
-      if (impossible_.contains(change.now->value)) {
-        Violated(absl::StrCat("the write of ", change.now->value,
+      if (impossible_.contains(pair.value)) {
+        Violated(absl::StrCat("the write of ", pair.value,
                               " happened although its client was told that it failed"));
       }
     }

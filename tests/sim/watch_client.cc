@@ -130,7 +130,7 @@ void WatchClient::OnEvents(const etcdserverpb::WatchResponse& response) {
         truth.Violated(absl::StrCat("a watcher got another event at revision ", revision, ": ",
                                     event.ShortDebugString()));
       }
-      const auto before = truth.At(change.now->key, revision - 1);
+      const auto before = truth.At(std::string(change.now->key), revision - 1);
       if (event.has_prev_kv() && (!before || before->value != event.prev_kv().value())) {
         truth.Violated(absl::StrCat("a wrong prev_kv at revision ", revision));
       }

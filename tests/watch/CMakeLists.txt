@@ -1,6 +1,6 @@
 add_library(keelson_watch_testing STATIC fakes.cc)
 target_link_libraries(keelson_watch_testing PUBLIC keelson_options keelson_watch keelson_proto
-                      GTest::gtest GTest::gmock)
+                      keelson_mvcc GTest::gtest GTest::gmock)
 # The service's own source: all of server/api would bring the node and the store along.
 keelson_test(watch_test
   SRCS watch_create_test.cc watch_start_test.cc watch_events_test.cc watch_progress_test.cc

@@ -133,7 +133,7 @@ std::vector<Change> FakeStore::Apply(const std::vector<Op>& ops) {
     }
     Change change{.rev = {.main = revision, .sub = static_cast<int64_t>(changes.size())},
                   .deleted = !op.value,
-                  .now = std::make_shared<const KeyValue>(std::move(now)),
+                  .now = storage::SharePair(now),
                   .prev = prev};
     if (op.value) {
       live_[op.key] = change.now;

@@ -214,7 +214,7 @@ class Model {
   }
 
   bool Wants(const ModelWatcher& watcher, const storage::Change& change) const {
-    const std::string& key = change.now->key;
+    const std::string_view key = change.now->key;
     if (key < watcher.range.begin || (watcher.range.end && key >= *watcher.range.end)) return false;
     return change.deleted ? !watcher.no_delete : !watcher.no_put;
   }

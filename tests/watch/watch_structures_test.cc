@@ -102,7 +102,7 @@ WatchEventPtr EventAt(int64_t revision, size_t value_bytes = 10) {
   pair.value = std::string(value_bytes, 'x');
   storage::Change change;
   change.rev.main = revision;
-  change.now = std::make_shared<const storage::KeyValue>(std::move(pair));
+  change.now = storage::SharePair(pair);
   return std::make_shared<WatchEvent>(std::move(change));
 }
 

@@ -29,8 +29,8 @@ mvccpb::Event ToEvent(const storage::Change& change) {
   mvccpb::Event event;
   event.set_type(change.deleted ? mvccpb::Event::DELETE : mvccpb::Event::PUT);
   mvccpb::KeyValue* kv = event.mutable_kv();
-  kv->set_key(change.now->key);
-  kv->set_value(change.now->value);
+  kv->set_key(std::string(change.now->key));
+  kv->set_value(std::string(change.now->value));
   kv->set_create_revision(change.now->create_revision);
   kv->set_mod_revision(change.now->mod_revision);
   kv->set_version(change.now->version);

@@ -9,7 +9,6 @@
 #include "proto/etcd/rpc.pb.h"
 #include "proto/keelson/entry.pb.h"
 #include "proto/keelson/request.pb.h"
-#include "server/access/cluster_rules.h"
 #include "server/access/mutants.h"
 #include "server/apply/author.h"
 #include "server/apply/delete_matching.h"
@@ -132,9 +131,6 @@ void Applier::Load(storage::MvccStore& store) {
 // Before the names of writes are looked at: what was answered once is for who may ask now.
 absl::Status Applier::CheckRights(const LogEntry& entry, storage::ApplyBatch& batch) const {
   if (!access_->enabled() || kMutantRightsJudgedEarly) return absl::OkStatus();
-  // Later judges read this key. The limit of work must not fail them, because they would take that
-  // for a refusal, and members reach the limit at different points.
-  if (entry.caller().role() == "manager") KEELSON_TRY(batch.Get(kSchedulerKey).status());
   return EntryJudge(*access_, entry, batch, facts_->version()).get().May(entry);
 }
 
@@ -289,13 +285,16 @@ absl::Status Applier::Delete(const LogEntry& entry, bool want_response, storage:
                       .wants_rest = is_awaited_,
                       .store_bytes = static_cast<uint64_t>(batch.db_size())});
   const etcdserverpb::DeleteRangeRequest& request = entry.delete_range();
-  absl::Status status =
-      request.keelson_glob().empty()
-          ? Operations(batch, want_response).Delete(request, &pairs)
-          : DeleteMatching(request, EntryJudge(*access_, entry, batch, facts_->version()).get(),
-                           batch, &pairs);
-  if (status.ok()) result->body = pairs.rest();
-  return status;
+  if (request.keelson_glob().empty()) {
+    KEELSON_TRY(Operations(batch, want_response).Delete(request, &pairs));
+  } else {
+    EntryJudge judge(*access_, entry, batch, facts_->version());
+    const absl::Status status = DeleteMatching(request, judge.get(), batch, &pairs);
+    KEELSON_TRY(judge.read_status());
+    KEELSON_TRY(status);
+  }
+  result->body = pairs.rest();
+  return absl::OkStatus();
 }
 
 absl::Status Applier::RunOtherProtocol(const LogEntry& entry, bool want_response,
@@ -303,9 +302,11 @@ absl::Status Applier::RunOtherProtocol(const LogEntry& entry, bool want_response
   const auto grant = [&](int64_t id, int64_t ttl) { return leases_.Grant(id, ttl, batch); };
   const auto revoke = [&](int64_t id) { return leases_.Revoke(id, batch); };
   if (entry.has_v2_write()) {
-    return v2::ApplyWrite(entry.v2_write(), entry.time_ms(),
-                          EntryJudge(*access_, entry, batch, facts_->version()).get(),
-                          {grant, revoke}, batch, Respond<v1::V2Result>(result));
+    EntryJudge judge(*access_, entry, batch, facts_->version());
+    absl::Status status = v2::ApplyWrite(entry.v2_write(), entry.time_ms(), judge.get(),
+                                         {grant, revoke}, batch, Respond<v1::V2Result>(result));
+    KEELSON_TRY(judge.read_status());
+    return status;
   }
   may_have_tree_ = true;
   return zookeeper::ApplyEntry(entry.zookeeper(), entry.time_ms(), {grant, revoke}, batch,

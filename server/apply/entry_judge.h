@@ -18,9 +18,13 @@ class EntryJudge {
   EntryJudge& operator=(const EntryJudge&) = delete;
 
   const Judge& get() const { return judge_; }
+  // The first error of the batch that the judge has met. Code that goes on after a refusal must
+  // return it, because members reach the limit of work at different points.
+  const absl::Status& read_status() const { return read_status_; }
 
  private:
   const Caller caller_;
+  absl::Status read_status_;
   const Judge judge_;
 };
 

@@ -35,7 +35,7 @@ void Node::Impl::MakeParts() {
   keeper_events.on_failed = [this](const absl::Status& status) { health->OnStoreFailed(status); };
   keeper =
       std::make_unique<StoreKeeper>([this]() -> storage::MvccStore& { return machine->store(); },
-                                    context.loop, context.runner, context.options.flush_after_bytes,
+                                    context.runner, context.options.flush_after_bytes,
                                     context.options.manual_background, std::move(keeper_events));
   MakeQueues();
   membership = std::make_unique<MembershipDesk>(*core, MembershipEnvironment());

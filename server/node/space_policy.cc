@@ -11,7 +11,7 @@ namespace {
 // A reader, a busy file or a restart can cut short the drop that follows a compaction.
 constexpr Duration kDropInterval = std::chrono::seconds(10);
 
-// What `bytes` of a memtable take up as a table file: no more but for what describes its blocks.
+// The size of `bytes` of the write buffer as a table file, with its index and filter, at most.
 uint64_t TableBytes(uint64_t bytes) { return bytes + bytes / 16; }
 
 }  // namespace

@@ -9,10 +9,9 @@
 
 namespace keelson::server {
 
-StoreKeeper::StoreKeeper(std::function<storage::MvccStore&()> store, Loop* loop, Runner* runner,
+StoreKeeper::StoreKeeper(std::function<storage::MvccStore&()> store, Runner* runner,
                          uint64_t flush_after_bytes, bool manual_background, Events events)
     : store_(std::move(store)),
-      loop_(loop),
       runner_(runner),
       flush_after_bytes_(flush_after_bytes),
       manual_background_(manual_background),
@@ -89,18 +88,7 @@ void StoreKeeper::RunJob(std::unique_ptr<storage::BackgroundJob> job, std::funct
       });
 }
 
-void StoreKeeper::GoOnNextTurn() {
-  busy_ = true;
-  loop_->Post(lifetime_.IfAlive([this] {
-    busy_ = false;
-    StartNext();
-  }));
-}
-
 void StoreKeeper::StartFlush() {
-  const absl::StatusOr<bool> prepared = store_().PrepareFlush();
-  if (!prepared.ok()) return Finished(prepared.status());
-  if (!*prepared) return GoOnNextTurn();
   flush_wanted_ = false;
   const uint64_t bytes = store_().unflushed_bytes();
   auto job = store_().StartFlush();

@@ -36,7 +36,7 @@ class StoreKeeper {
   };
 
   // `store` gives the current store; it may change between calls, never while busy().
-  StoreKeeper(std::function<storage::MvccStore&()> store, Loop* loop, Runner* runner,
+  StoreKeeper(std::function<storage::MvccStore&()> store, Runner* runner,
               uint64_t flush_after_bytes, bool manual_background, Events events);
 
   // After each applied slice: starts a flush where the tail is long enough.
@@ -79,14 +79,12 @@ class StoreKeeper {
 
  private:
   void StartFlush();
-  void GoOnNextTurn();
   void Flushed();
   void Finished(const absl::Status& status);
   void StartNext();
   void RunJob(std::unique_ptr<storage::BackgroundJob> job, std::function<void()> then);
 
   std::function<storage::MvccStore&()> store_;
-  Loop* loop_;
   Runner* runner_;
   Lifetime lifetime_;
   const uint64_t flush_after_bytes_;

@@ -1,7 +1,7 @@
 // How much of its clients' writes a member takes in before it slows them down, and refuses them.
 //
-//   clients --> waiting --MaySend--> log --> apply --MayApply--> memtables --flush--> files
-//      MayWait            <-------- sent -------->           <----- unflushed ----->
+//   clients --> waiting --MaySend--> log --> apply --MayApply--> write buffer --flush--> files
+//      MayWait            <-------- sent -------->           <------ unflushed ------->
 //
 // Every member does this for its own clients and its own store. Between members the core does it:
 // see "No log grows" in raft/README.md.

@@ -78,7 +78,6 @@ absl::StatusOr<Error> RunMulti(const std::vector<Operation>& operations, const T
   Error cause = Error::kOk;
   size_t done = 0;
   for (; done < operations.size(); ++done) {
-    KEELSON_TRY(batch.CheckWork());
     WriteMultiHeader(ResultOpcodeOf(operations[done].opcode), out);
     KEELSON_TRY_VALUE(error, tree.Run(operations[done], writer, body));
     cause = error;

@@ -25,8 +25,6 @@ void ApplyBatch::LimitWork(uint64_t units) { batch_->LimitWork(units); }
 
 bool ApplyBatch::has_work_limit() const { return batch_->has_work_limit(); }
 
-absl::Status ApplyBatch::CheckWork() { return batch_->CheckWork(); }
-
 uint64_t ApplyBatch::work() const { return batch_->work(); }
 
 int64_t ApplyBatch::revision() const { return batch_->revision(); }

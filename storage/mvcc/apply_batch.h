@@ -1,4 +1,4 @@
-// The effects of a run of log entries, gathered and then committed as one RocksDB WriteBatch.
+// The effects of a run of log entries, gathered and then committed all at once.
 //
 //        BeginRequest            Put/Delete/...            EndRequest
 //   idle ------------> request open ------+------> request open ------------> idle -> Commit
@@ -89,10 +89,10 @@ class ApplyBatch {
   // The calls from here on may do that much more work (0: any amount), in units of about a
   // microsecond. Beyond it Get, Range, Count, Put, Delete, DeleteRange and LeaseKeys fail with
   // IsTooMuchWork, and the request must be aborted. No clock is read: what was done before decides.
+  // Members reach the limit at different calls, even for a key that the batch has read before, so
+  // a caller must pass the error on.
   void LimitWork(uint64_t units);
   bool has_work_limit() const;
-  // A key that the batch has read never fails that way, so a long loop over such keys calls this.
-  absl::Status CheckWork();
   // Work done since the batch was made, with or without a limit.
   uint64_t work() const;
 
@@ -114,7 +114,7 @@ class ApplyBatch {
   absl::Status ForEach(const KeyRange& range, PairVisitor visit);
   absl::StatusOr<int64_t> Count(const KeyRange& range, int64_t at = 0);
 
-  // REQUIRES: an open request; key not empty. Errors are DataLoss only.
+  // REQUIRES: an open request; key not empty. Errors: DataLoss, IsTooMuchWork.
   absl::StatusOr<PutResult> Put(std::string_view key, std::string_view value, int64_t lease);
   // The removed version, null where there was none.
   absl::StatusOr<KeyValuePtr> Delete(std::string_view key);

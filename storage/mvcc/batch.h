@@ -39,7 +39,6 @@ class Batch {
   void AbortRequest();
   void LimitWork(uint64_t units) { limit_ = units == 0 ? UINT64_MAX : work_ + units; }
   bool has_work_limit() const { return limit_ != UINT64_MAX; }
-  absl::Status CheckWork() { return Charge(0); }
   uint64_t work() const { return work_; }
   int64_t revision() const { return state_.revision + (sub_ > 0 ? 1 : 0); }
   int64_t compact_revision() const { return state_.compact_revision; }

@@ -129,7 +129,6 @@ class StoreImpl : public MvccStore {
 
   uint64_t unflushed_bytes() const override { return *core_.unflushed_bytes; }
   uint64_t flush_bytes() const override { return core_.flush_bytes; }
-  absl::StatusOr<bool> PrepareFlush() override { return true; }
   absl::StatusOr<std::unique_ptr<BackgroundJob>> StartFlush() override;
   std::unique_ptr<BackgroundJob> StartDropHistory() override;
 

@@ -44,7 +44,6 @@ struct MvccOptions {
   bool compactions_paused = false;
   uint64_t block_cache_bytes = 32 << 20;
   uint64_t recent_bytes = 48 << 20;  // newest versions of keys that were read or written lately
-  uint64_t held_keys = 16384;        // hot keys that reach RocksDB only just before a flush
   uint64_t file_bytes = 64 << 20;    // target size of a table file
   uint64_t block_bytes = 4 << 10;
   uint64_t background_bytes_per_second = 64 << 20;  // rate limit of flush and compaction; 0: none
@@ -56,7 +55,6 @@ struct MvccOptions {
   uint64_t gap_bytes = 4 << 20;
   // A batch that is handed over moves its changes to the disk whenever they take so much memory.
   uint64_t spill_bytes = 8 << 20;
-  uint64_t prepared_bytes = 768 << 10;        // of held versions that one PrepareFlush writes
   uint64_t much_unflushed_bytes = 128 << 20;  // Dropping history then gives way to a flush.
   uint64_t min_deletions = 64;                // A file with fewer is not compacted for their sake.
   uint64_t recent_leases = 14'000;            // cached records; about 1 MB
@@ -69,8 +67,7 @@ struct MvccOptions {
 
 // How far flushes and compactions are behind. Cheap; any time.
 struct StallRisk {
-  int l0_files = 0;             // most of any column family
-  int unflushed_memtables = 0;  // switched out and waiting for their flush job
+  int l0_files = 0;  // most of any column family
   bool writes_would_stall = false;
 };
 
@@ -120,11 +117,7 @@ class MvccStore {
   // that is compacted already, and without versions that were replaced meanwhile. More where a view
   // still reads them.
   virtual uint64_t flush_bytes() const = 0;
-  // Writes some held versions (held_versions.h) to RocksDB, and returns whether none is left.
-  // StartFlush would write them all in one long step. Commits may come between the calls.
-  // Errors as from ApplyBatch::Prepare. REQUIRES: no live batch.
-  virtual absl::StatusOr<bool> PrepareFlush() = 0;
-  // Switches the memtables now; the job writes them out. Null where nothing is unflushed.
+  // Freezes the write buffer now; the job writes it out. Null where nothing is unflushed.
   // REQUIRES: the previous flush job has ended. A failed job spends the store: close it, then open
   // it again once the disk is well.
   virtual absl::StatusOr<std::unique_ptr<BackgroundJob>> StartFlush() = 0;

@@ -6,7 +6,8 @@
 // time and holds its own reference to its view.
 //
 // Errors: OutOfRange with etcd's texts kCompactedText and kFutureText (is_compacted, is_future tell
-// them apart); DataLoss where RocksDB found damage, which must stop the member.
+// them apart); DataLoss where RocksDB found damage, which must stop the member. LeaseKeys and
+// VisitRecords fail with Unavailable if the view has lost its leases and meta data (README.md).
 #pragma once
 
 #include <cstdint>

@@ -218,6 +218,25 @@ TEST_F(RightsInTheLogTest, TheLimitOfWorkNeverTurnsAManagersWriteIntoARefusal) {
   EXPECT_GT(applied, 0);
 }
 
+TEST_F(RightsInTheLogTest, TheLimitOfWorkNeverHidesAKeyFromAManagersPattern) {
+  AddUser("m1.manager");
+  ASSERT_EQ(Grant("m1.manager", "writer"), absl::OkStatus());
+  ASSERT_EQ(PutByHost("m1", "manager", "/a/1"), absl::OkStatus());
+  LogEntry entry;
+  entry.mutable_caller()->set_identity("m1");
+  entry.mutable_caller()->set_role("manager");
+  entry.mutable_delete_range()->set_keelson_glob("/a/*");
+  int applied = 0;
+  for (uint64_t limit = 1; limit < 100; ++limit) {
+    const auto batch = machine_.store().NewBatch();
+    batch->LimitWork(limit);
+    if (storage::IsTooMuchWork(machine_.applier().Apply(entry, true, *batch).status)) continue;
+    ASSERT_GT(batch->revision(), machine_.store().revision()) << "limit " << limit;
+    ++applied;
+  }
+  EXPECT_GT(applied, 0);
+}
+
 TEST_F(RightsInTheLogTest, AllOfItIsThereAgainAfterAStart) {
   const uint64_t revision = machine_.access().revision();
   machine_.Reopen();

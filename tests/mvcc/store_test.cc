@@ -29,7 +29,7 @@ TEST(MvccStoreTest, OnlyWhatIsFlushedCountsAsFlushed) {
   EXPECT_EQ(store->flushed_applied()->index, raft::Index(0));
   auto job = store->StartFlush();
   ASSERT_TRUE(job.ok());
-  store.Put("a", "3");  // after the memtables were switched
+  store.Put("a", "3");  // after the write buffer was frozen
   EXPECT_EQ(store->flushed_applied()->index, raft::Index(0));
   ASSERT_EQ((*job)->Run(), absl::OkStatus());
   EXPECT_EQ(store->flushed_applied()->index, raft::Index(2));

@@ -12,13 +12,11 @@ namespace {
 class StoreKeeperTest : public ::testing::Test {
  protected:
   storage::StoreHarness store_;
-  FakeLoop loop_;
   FakeRunner runner_{Runner::Lane::kStore};
   int flushed_ = 0;
   bool has_room_ = true;
   int spent_ = 0;
   StoreKeeper keeper_{[this]() -> storage::MvccStore& { return store_.store(); },
-                      &loop_,
                       &runner_,
                       /*flush_after_bytes=*/100,
                       /*manual_background=*/true,
@@ -76,19 +74,16 @@ TEST_F(StoreKeeperTest, WhatAFlushWritesCountsAsUnwrittenUntilItHasEnded) {
   EXPECT_EQ(keeper_.unwritten_bytes(), with_later_ones - before);
 }
 
-TEST_F(StoreKeeperTest, ManyOverwrittenKeysAreFlushedAfterSeveralTurnsWithWritesInBetween) {
+TEST_F(StoreKeeperTest, AFlushBeginsAtOnceAndTakesNoLaterWrite) {
   store_.PutMany("k", 5000, "first");
   store_.PutMany("k", 5000, "second");
   keeper_.AfterApply();
-  EXPECT_EQ(runner_.waiting(), 0u);
-  EXPECT_TRUE(keeper_.flushes());
-  do store_.PutMany("k", 2000, "third");
-  while (loop_.RunTurn() && runner_.waiting() == 0);
+  EXPECT_EQ(runner_.waiting(), 1u);
+  store_.PutMany("k", 2000, "third");
   runner_.RunAll();
   EXPECT_EQ(flushed_, 1);
   store_.PowerLoss();
-  EXPECT_EQ(store_.Value("k0"), "third");
-  EXPECT_EQ(store_.Value("k1999"), "third");
+  EXPECT_EQ(store_.Value("k0"), "second");
   EXPECT_EQ(store_.Value("k4999"), "second");
 }
 

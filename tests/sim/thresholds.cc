@@ -30,13 +30,11 @@ class Shrinker {
 
 void ShrinkStore(const Shrinker& shrink, server::NodeOptions& node) {
   storage::MvccOptions& store = node.thresholds.store;
-  shrink(store.held_keys, 0, 8);
   shrink(store.file_bytes, 4096, 65536);
   shrink(store.block_bytes, 64, 1024);
   shrink(store.compact_at_l0_files, 2, 3);
   shrink(store.count_bucket_keys, 4, 16);
   shrink(store.timed_slice_keys, 1, 8);
-  shrink(store.prepared_bytes, 1, 2048);
   shrink(store.much_unflushed_bytes, 1, 65536);
   shrink(store.min_deletions, 1, 4);
   shrink(store.recent_leases, 1, 4);

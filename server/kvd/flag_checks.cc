@@ -62,6 +62,11 @@ void CheckLimits(const KvdFlags& flags, Problems* problems) {
     problems->Add(BadValue("client-threads", absl::StrCat(flags.client_threads),
                            "a number from 0 to 64, or -1"));
   }
+  // A smaller number was probably meant as megabytes.
+  if (flags.cache_bytes != 0 && flags.cache_bytes < (1 << 20)) {
+    problems->Add(BadValue("cache-bytes", absl::StrCat(flags.cache_bytes),
+                           "at least 1048576 bytes, or 0 for the default"));
+  }
   // Lengths of messages are numbers of 31 bits to protobuf.
   constexpr int64_t kLargestRequest = 512 << 20;
   if (flags.max_request_bytes > kLargestRequest) {

@@ -68,6 +68,8 @@ constexpr Flag kCluster[] = {
 constexpr Flag kLimits[] = {
     {"quota-backend-bytes", &KvdFlags::quota_backend_bytes,
      "size above which writes are refused (0 = 50 GB, negative = no limit)"},
+    {"cache-bytes", &KvdFlags::cache_bytes,
+     "memory for the store's caches (0 = 160 MiB, at most an eighth of the memory limit)"},
     {"max-delete-bytes", &KvdFlags::max_delete_bytes,
      "maximum size of the ranges that one write deletes or reads (0 = 256 MiB in a store above 2 "
      "GiB with the default quota, negative = no limit)"},

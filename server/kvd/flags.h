@@ -49,6 +49,7 @@ struct KvdFlags {
   int64_t snapshot_catchup_entries = 5000;
 
   int64_t quota_backend_bytes = 0;
+  int64_t cache_bytes = 0;
   int64_t max_delete_bytes = 0;
   int64_t max_txn_ops = 128;
   int64_t max_request_bytes = 1572864;

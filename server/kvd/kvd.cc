@@ -17,6 +17,7 @@
 #include "server/call/call_times.h"
 #include "server/kvd/admin_token.h"
 #include "server/kvd/auto_join.h"
+#include "server/kvd/cache_sizes.h"
 #include "server/kvd/call_check_log.h"
 #include "server/kvd/certificates.h"
 #include "server/kvd/client_port.h"
@@ -105,6 +106,7 @@ class Kvd::Impl {
     certificates_ = *std::move(certificates);
     auto options = NodeOptionsOf(flags_);
     if (!options.ok()) return options.status();
+    KEELSON_TRY(SetCacheSizes(static_cast<uint64_t>(flags_.cache_bytes), MemoryLimit(), *options));
     options->entry_version = entry_version_;
     options->build_version = build_.version;
     if (auto status = JoinIfFresh(&*options); !status.ok()) return status;

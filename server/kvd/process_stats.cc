@@ -88,13 +88,22 @@ void ReadNetwork(ProcessStats* stats) {
   }
 }
 
-// Without a limit the file begins with "max" (version 2) or -1 (version 1).
-bool LimitsGroupOrParent(const std::string& mount, std::string group, const char* file) {
+// Returns UINT64_MAX if neither `group` nor a parent has a limit: the files begin with "max" or -1.
+uint64_t LowestGroupLimit(const std::string& mount, std::string group, const char* file) {
+  uint64_t lowest = UINT64_MAX;
   for (;; group.resize(group.rfind('/'))) {
     const std::string text = ReadSmallFile((mount + group + file).c_str());
-    if (Number(text.substr(0, text.find(' '))) > 0) return true;
-    if (group.empty()) return false;
+    const uint64_t limit = Number(text.substr(0, text.find(' ')));
+    if (limit > 0) lowest = std::min(lowest, limit);
+    if (group.empty()) return lowest;
   }
+}
+
+uint64_t MachineMemory(const std::string& root) {
+  const std::vector<std::string> words =
+      absl::StrSplit(ReadSmallFile((root + "/proc/meminfo").c_str()), ' ', absl::SkipEmpty());
+  const uint64_t kib = words.size() > 1 && words[0] == "MemTotal:" ? Number(words[1]) : 0;
+  return kib > 0 ? kib << 10 : UINT64_MAX;
 }
 
 }  // namespace
@@ -104,10 +113,27 @@ bool HasCpuQuota(const std::string& root) {
   const std::string groups = ReadSmallFile((root + "/proc/self/cgroup").c_str());
   for (const absl::string_view line : absl::StrSplit(groups, '\n', absl::SkipEmpty())) {
     const std::string group(line.substr(std::min(line.find('/'), line.size())));
-    if (LimitsGroupOrParent(mount, group, "/cpu.max")) return true;
-    if (LimitsGroupOrParent(mount + "/cpu", group, "/cpu.cfs_quota_us")) return true;
+    if (LowestGroupLimit(mount, group, "/cpu.max") != UINT64_MAX) return true;
+    if (LowestGroupLimit(mount + "/cpu", group, "/cpu.cfs_quota_us") != UINT64_MAX) return true;
   }
   return false;
+}
+
+uint64_t MemoryLimit(const std::string& root) {
+  const std::string mount = root + "/sys/fs/cgroup";
+  const std::string groups = ReadSmallFile((root + "/proc/self/cgroup").c_str());
+  uint64_t limit = MachineMemory(root);
+  for (const absl::string_view line : absl::StrSplit(groups, '\n', absl::SkipEmpty())) {
+    const absl::string_view controllers = line.substr(0, line.find('/'));
+    const std::string group(line.substr(controllers.size()));
+    if (controllers == "0::") {
+      limit = std::min({limit, LowestGroupLimit(mount, group, "/memory.max"),
+                        LowestGroupLimit(mount, group, "/memory.high")});
+    } else if (absl::StrContains(controllers, "memory")) {
+      limit = std::min(limit, LowestGroupLimit(mount + "/memory", group, "/memory.limit_in_bytes"));
+    }
+  }
+  return limit;
 }
 
 ProcessStats ReadProcessStats() {

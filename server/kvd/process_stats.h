@@ -27,6 +27,10 @@ ProcessStats ReadProcessStats();
 // Whether a control group limits this process's processor time. `root` prefixes /proc and /sys.
 bool HasCpuQuota(const std::string& root = "");
 
+// The memory of the machine in bytes, or the lowest limit of this process's control group and its
+// parents if that is less. UINT64_MAX if the kernel reports neither.
+uint64_t MemoryLimit(const std::string& root = "");
+
 // The arguments with which the process was started, its name first.
 std::vector<std::string> ReadCommandLine();
 

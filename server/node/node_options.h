@@ -97,11 +97,11 @@ struct NodeOptions {
   // Kept free for deletes and compactions on a full disk; half of it free counts as full.
   uint64_t disk_reserve_bytes = 64 << 20;
   uint64_t block_cache_bytes = 32 << 20;
-  uint64_t recent_bytes = 48 << 20;  // See storage::MvccOptions.
-  uint64_t spill_bytes = 8 << 20;    // Likewise.
-  uint64_t gap_records = 16;         // Likewise.
-  uint64_t gap_bytes = 4 << 20;      // Likewise.
-  size_t cold_gets_in_a_turn = 32;   // Further gets that miss the cache are read beside the loop.
+  uint64_t recent_bytes = 128 << 20;  // See storage::MvccOptions.
+  uint64_t spill_bytes = 8 << 20;     // Likewise.
+  uint64_t gap_records = 16;          // Likewise.
+  uint64_t gap_bytes = 4 << 20;       // Likewise.
+  size_t cold_gets_in_a_turn = 32;    // Further gets that miss the cache are read beside the loop.
   bool manual_background = false;
   bool probe_sync_method = true;
   size_t snapshot_chunk_bytes = 1 << 20;

@@ -96,7 +96,8 @@ ThreadRunner::ThreadRunner(Loop& loop, size_t read_threads)
           std::make_unique<LaneThread>(loop, "kvd-read", false, std::max<size_t>(read_threads, 1)),
           std::make_unique<LaneThread>(loop, "kvd-apply", false),
           std::make_unique<LaneThread>(loop, "kvd-json", false),
-          std::make_unique<LaneThread>(loop, "kvd-password", true)} {}
+          std::make_unique<LaneThread>(loop, "kvd-password", true),
+          std::make_unique<LaneThread>(loop, "kvd-segments", false)} {}
 
 ThreadRunner::~ThreadRunner() { Stop(); }
 

@@ -68,7 +68,7 @@ void Journal::Upkeep(storage::Wal::Growth growth) {
   if (job == nullptr) return;
   auto held = std::make_shared<std::unique_ptr<storage::WalUpkeep>>(std::move(job));
   RunBeside(
-      *runner_, Runner::Lane::kStore, lifetime_, [held] { (void)(*held)->Run(); },
+      *runner_, Runner::Lane::kSegments, lifetime_, [held] { (void)(*held)->Run(); },
       [this, held] {
         const absl::Status status = wal_->UpkeepDone(std::move(*held));
         if (!status.ok() && !absl::IsResourceExhausted(status)) events_.on_failed(status);

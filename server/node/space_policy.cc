@@ -52,7 +52,13 @@ bool SpacePolicy::HasRoomToFlush(uint64_t bytes) {
 }
 
 storage::Wal::Growth SpacePolicy::LogGrowth() const {
-  const uint64_t room = context_.options.wal_segment_bytes + context_.options.disk_reserve_bytes;
+  const uint64_t segment = context_.options.wal_segment_bytes;
+  uint64_t room = segment + context_.options.disk_reserve_bytes;
+  // Spares are made while a flush runs, and must not take the space that the flush needs.
+  if (parts_.keeper.flushes()) {
+    const uint64_t spares = storage::WalOptions().ready_segments * segment;
+    room = std::max(room, spares + TableBytes(parts_.keeper.unwritten_bytes()));
+  }
   return !parts_.guard.full() && parts_.guard.HasRoomFor(room) ? storage::Wal::Growth::kAllowed
                                                                : storage::Wal::Growth::kNone;
 }

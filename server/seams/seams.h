@@ -60,11 +60,12 @@ class Runner {
   // kRead may overlap, but its `done`s keep the order.
   enum class Lane {
     kWal,       // log writes and syncs
-    kStore,     // flush, compaction, checkpoint, snapshot files, segment pool
+    kStore,     // flush, compaction, checkpoint, snapshot files
     kRead,      // slices of long reads on pinned views
     kApply,     // log entries that are too large for a turn of the loop
     kJson,      // large messages from and into JSON: others' reads don't wait behind them
     kPassword,  // hashes of passwords, slow on purpose
+    kSegments,  // spare segments of the log, which must not wait behind a flush
   };
 
   virtual ~Runner() = default;

@@ -71,6 +71,14 @@ class JournalTest : public ::testing::Test {
   int failed_ = 0;
 };
 
+TEST_F(JournalTest, SpareSegmentsAreMadeOnALaneOfTheirOwn) {
+  FakeRunner segments(Runner::Lane::kSegments);
+  Journal journal(log_.wal.get(), &segments, &loop_, {});
+  journal.Upkeep(storage::Wal::Growth::kAllowed);
+  ASSERT_TRUE(segments.RunOne());
+  EXPECT_EQ(log_.wal->stats().ready, 1u);
+}
+
 TEST_F(JournalTest, OneWriteIsInFlightAndTakesAllThatQueuedMeanwhile) {
   Add();
   journal_->Kick();

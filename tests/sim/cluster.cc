@@ -125,6 +125,7 @@ SimMember::Events SimCluster::MemberEvents() {
   events.on_work_done = [this](SimMember& member, server::Runner::Lane lane) {
     if (lane == server::Runner::Lane::kWal) Tell(Moment::kLogWritten, member);
     if (lane == server::Runner::Lane::kStore) Tell(Moment::kStoreJobDone, member);
+    if (lane == server::Runner::Lane::kSegments) Tell(Moment::kUpkeepDone, member);
   };
   events.on_fatal = [this](SimMember& member, const absl::Status& status) {
     OnFatal(member, status);

@@ -27,9 +27,10 @@ enum class Moment {
   kSnapshotInstalled,
   kLogWritten,  // the work is done, the loop has not heard of it
   kStoreJobDone,
+  kUpkeepDone,     // segments of the log were made, recycled or deleted
   kStoreSwitched,  // to a received snapshot, or to one made anew after a full disk
 };
-inline constexpr size_t kMoments = 9;
+inline constexpr size_t kMoments = 10;
 
 class SimCluster {
  public:

@@ -34,13 +34,14 @@ void AppendPair(uint32_t field, const storage::KeyValueRef& pair, std::string* o
 // Sizes first: large values are copied once.
 std::string EncodeEvent(const storage::Change& change, bool with_previous) {
   const uint64_t type = change.deleted ? 1 : 0;
-  storage::KeyValueRef gone;
+  storage::KeyValueRef now;
   if (change.deleted) {
     // Of a deleted key only its name and the revision of the delete are told.
-    gone.key = change.now->key;
-    gone.mod_revision = change.rev.main;
+    now.key = change.now->key;
+    now.mod_revision = change.rev.main;
+  } else {
+    now = *change.now;
   }
-  const storage::KeyValueRef& now = change.deleted ? gone : *change.now;
   const size_t size = wire::NumberSize(type) + wire::BytesSize(PairSize(now)) +
                       (with_previous ? wire::BytesSize(PairSize(*change.prev)) : 0);
   std::string element;

@@ -67,7 +67,7 @@ void ExecuteRead(const Step& step, ApplyBatch& batch, Model* model) {
     auto kv = batch.Get(step.key, step.number);
     ASSERT_TRUE(kv.ok()) << kv.status();
     if (model) {
-      EXPECT_EQ(Value(CopyPair(*kv)), model->Get(step.key, step.number));
+      EXPECT_EQ(Value(*kv), model->Get(step.key, step.number));
     }
   } else if (step.kind == StepKind::kRange) {
     auto pairs = batch.Range(step.range, step.number);

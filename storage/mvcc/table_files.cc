@@ -51,6 +51,8 @@ absl::Status TableFiles::Write(Family family, absl::FunctionRef<absl::Status(Rec
   tables.options.move_files = true;
   tables.options.verify_checksums_before_ingest = true;  // See table_guard.h.
   tables.options.write_global_seqno = false;  // It would break the checksum of the properties.
+  // No snapshot reads the history. With a sequence number, RocksDB would write each file once more.
+  tables.options.snapshot_consistency = family != kUndo;
   std::vector<std::string>& files = tables.external_files;
   const rocksdb::Options options = db_->db().GetOptions(tables.column_family);
   rocksdb::SstFileWriter writer(rocksdb::EnvOptions(options), options, tables.column_family,

@@ -117,6 +117,19 @@ TEST(FlushTest, ACommitThatHasFailedIsNeverFlushed) {
   EXPECT_EQ(store->NewBatch()->Get("x").value(), nullptr);
 }
 
+TEST(FlushTest, HistoryIsNotWrittenASecondTime) {
+  StoreHarness store;
+  store.options().compact_at_l0_files = 100;
+  store.Open();
+  int compactions = 0;
+  for (int flush = 0; flush < 20; ++flush) {
+    store.Put("key", "value");
+    ASSERT_EQ(store.Flush(), absl::OkStatus());
+    for (; const auto job = store->StartCompaction(); ++compactions) ASSERT_TRUE(job->Run().ok());
+  }
+  EXPECT_LT(compactions, 10);
+}
+
 TEST(FlushTest, RestartsLeaveNoFilesBehind) {
   BeforeFlush one;
   one.store.Open();

@@ -11,7 +11,8 @@ namespace keelson::server {
 // 4: Caller, AuthChange, Login.
 // 5: revisions keep the time and the author of their entry; Revert.
 // 6: ZooKeeperEntry, V2Write, and a delete by a pattern.
-// 7: the first version that an existing cluster reaches only by `kvctl upgrade --finalize`.
+// 7: the first version that an existing cluster reaches only by `kvctl upgrade --finalize`. With
+//    it, the store keeps large values apart.
 //
 // A new kind, or a new meaning of a field, gets the next number, and is proposed, or means it, only
 // once the cluster's version (ClusterFacts::version) has reached it: then every member reads it.
@@ -25,5 +26,6 @@ inline constexpr uint32_t kRequestIdVersion = 3;
 inline constexpr uint32_t kAuthVersion = 4;
 inline constexpr uint32_t kHistoryVersion = 5;
 inline constexpr uint32_t kProtocolsVersion = 6;
+inline constexpr uint32_t kLargeValuesVersion = 7;
 
 }  // namespace keelson::server

@@ -177,6 +177,7 @@ absl::StatusOr<AppliedSlice> Machine::ApplySlice(const SliceLimits& limits) {
   AppliedSlice slice;
   std::optional<std::string> configuration;
   auto batch = store_->NewBatch();
+  if (facts_.version() >= kLargeValuesVersion) batch->KeepLargeValuesApart();
   size_t bytes = 0;
   do {
     if (slice.ids.size() % kLookAhead == 0) LookAhead(queue_, slice.ids.size(), *batch);

@@ -15,6 +15,8 @@ void ApplyBatch::SetStamp(Stamp stamp) { batch_->SetStamp(std::move(stamp)); }
 
 int64_t ApplyBatch::time_ms() const { return batch_->time_ms(); }
 
+void ApplyBatch::KeepLargeValuesApart() { batch_->KeepLargeValuesApart(); }
+
 void ApplyBatch::BeginRequest() { batch_->BeginRequest(); }
 
 int64_t ApplyBatch::EndRequest() { return batch_->EndRequest(); }

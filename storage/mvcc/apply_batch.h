@@ -60,6 +60,7 @@ struct CommitResult {
   std::vector<Change> changes;                 // in revision order
   int64_t revision = 0;                        // the store's, after the commit
   std::optional<SpilledChanges> spilled = {};  // If it is set, `changes` is empty.
+  uint64_t cold_reads = 0;  // of single keys that were in the files, but not in the cache
 };
 
 class Batch;
@@ -79,6 +80,10 @@ class ApplyBatch {
   void SetStamp(Stamp stamp);
   // The time that a revision made now gets; 0 if no request has carried a time.
   int64_t time_ms() const;
+
+  // From now on, the store writes a large value only once. Programs that know only store format 2
+  // cannot open it any more. REQUIRES: no request.
+  void KeepLargeValuesApart();
 
   void BeginRequest();
   // Returns the store's revision after the request: one more than before iff it changed a key.

@@ -109,8 +109,24 @@ absl::StatusOr<VersionPtr> Batch::Load(std::string_view key, RecordReader::Cache
     return *std::move(buffered);
   KEELSON_TRY(Charge(kColdReadWork - 1));
   KEELSON_TRY_VALUE(version, RecordReader(core_->buffer.get()).ReadLatest(key, cache));
-  if (version != nullptr) work_ += BytesWork(version->value.size());
-  return version;
+  if (version == nullptr) return version;
+  ++result_.cold_reads;
+  work_ += BytesWork(version->value.size());
+  return Complete(std::move(version));
+}
+
+absl::StatusOr<VersionPtr> Batch::Complete(VersionPtr version) {
+  if (version == nullptr || !version->lacks_value()) return version;
+  KEELSON_TRY_VALUE(whole, reader_.Complete(std::move(version)));
+  work_ += kColdReadWork + BytesWork(whole->value.size());
+  return whole;
+}
+
+// The key is stored once more with the value, and in samples. A spill has no place for values.
+bool Batch::GoesApart(const KeyValueRef& pair) const {
+  constexpr size_t kMaxKeyBytes = 512;
+  return state_.keeps_values_apart && pair.value.size() >= core_->db->options().large_value_bytes &&
+         pair.key.size() <= kMaxKeyBytes && spill_room_ == 0;
 }
 
 // Even a tombstone that is compacted counts as replaced: an older view finds its pair behind it.
@@ -154,7 +170,8 @@ absl::StatusOr<PutResult> Batch::Put(std::string_view key, std::string_view valu
   pair.create_revision = IsLive(replaced) ? replaced->create_revision : pair.mod_revision;
   pair.version = IsLive(replaced) ? replaced->version + 1 : 1;
   VersionPtr now =
-      MakeVersion(pair, sub_, PushVersion(replaced.get(), next_change(), state_.compact_revision));
+      MakeVersion(pair, sub_, PushVersion(replaced.get(), next_change(), state_.compact_revision),
+                  GoesApart(pair));
   PutResult result{PairOf(replaced), now};
   Install(std::move(now), std::move(replaced));
   return result;

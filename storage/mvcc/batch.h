@@ -34,6 +34,7 @@ class Batch {
   void Expect(std::span<const std::string_view> keys) const { buffer_->Prefetch(keys); }
   void SetStamp(Stamp stamp) { stamp_ = std::move(stamp); }
   int64_t time_ms() const { return std::max(stamp_.time_ms, state_.timeline.time_ms); }
+  void KeepLargeValuesApart() { state_.keeps_values_apart = true; }
   void BeginRequest();
   int64_t EndRequest();
   void AbortRequest();
@@ -93,6 +94,7 @@ class Batch {
   absl::StatusOr<VersionPtr> Load(std::string_view key, RecordReader::Cache cache);
   // The version that counts at `at` (<= 0: now).
   absl::StatusOr<VersionPtr> GoBack(VersionPtr version, int64_t at);
+  absl::StatusOr<VersionPtr> Complete(VersionPtr version);
   absl::Status CheckRevision(int64_t at) const;
   const Ordered& OrderPending();
   // Calls visit(pair) in key order for each pair of the range at `at`, until it returns false.
@@ -100,6 +102,7 @@ class Batch {
   absl::Status Walk(const KeyRange& range, int64_t at, Visit visit);
 
   Revision next_change() const { return {state_.revision + 1, sub_}; }
+  bool GoesApart(const KeyValueRef& pair) const;
   void Install(VersionPtr now, VersionPtr replaced);
   absl::Status Remove(const VersionPtr& pair);
   void NoteSizeAndLease(const Version& now, const VersionPtr& replaced);

@@ -70,7 +70,7 @@ absl::StatusOr<VersionPtr> Batch::GoBack(VersionPtr version, int64_t at) {
     KEELSON_CHECK(older == nullptr || older->mod() < version->mod(), "the chain leads backwards");
     version = std::move(older);
   }
-  return version;
+  return Complete(std::move(version));
 }
 
 absl::StatusOr<KeyValuePtr> Batch::Get(std::string_view key, int64_t at) {

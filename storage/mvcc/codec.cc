@@ -9,11 +9,13 @@
 namespace keelson::storage {
 namespace {
 
-constexpr uint8_t kDeleted = 1;      // in latest and undo: the version is a tombstone
-constexpr uint8_t kHasPrevious = 2;  // undo only
+constexpr uint8_t kDeleted = Version::kDeleted;
+constexpr uint8_t kApart = Version::kApart;
+constexpr uint8_t kVersionFlags = kDeleted | kApart;  // in latest and undo
+constexpr uint8_t kHasPrevious = 2;                   // undo only
 constexpr uint8_t kChangeDeleted = 4;
 constexpr uint8_t kStamped = 8;
-constexpr uint8_t kKnownFlags = kDeleted | kHasPrevious | kChangeDeleted | kStamped;
+constexpr uint8_t kKnownFlags = kVersionFlags | kHasPrevious | kChangeDeleted | kStamped;
 constexpr uint64_t kMaxJumps = 64;  // one per bit of a chain's length
 
 void AppendSigned(int64_t value, std::string* out) {
@@ -37,6 +39,17 @@ bool TakeByte(std::string_view* bytes, uint8_t* value) {
   *value = static_cast<uint8_t>(bytes->front());
   bytes->remove_prefix(1);
   return true;
+}
+
+constexpr size_t kNumbersOfJump = 5;
+
+// Returns `count` varints without decoding them. REQUIRES: `bytes` begins with so many.
+std::string_view TakeNumbers(std::string_view* bytes, size_t count) {
+  size_t size = 0;
+  while (count > 0) count -= static_cast<uint8_t>((*bytes)[size++]) < 0x80 ? 1 : 0;
+  const std::string_view taken = bytes->substr(0, size);
+  bytes->remove_prefix(size);
+  return taken;
 }
 
 // Collects the numbers of a record on the stack, which is faster than appending each to a string.
@@ -68,7 +81,7 @@ class Numbers {
   std::string_view bytes() const { return {bytes_.data(), end_}; }
 
  private:
-  std::array<char, 10 * (8 + 5 * kMaxJumps)> bytes_;
+  std::array<char, 10 * (9 + kNumbersOfJump * kMaxJumps)> bytes_;
   char* end_ = bytes_.data();
 };
 
@@ -89,12 +102,13 @@ VersionPtr Allocate(const KeyValueRef& pair, int64_t sub, std::string_view front
   return VersionPtr(version);
 }
 
-VersionPtr Encode(const KeyValueRef& pair, int64_t sub, bool deleted,
+VersionPtr Encode(const KeyValueRef& pair, int64_t sub, uint8_t flags,
                   const ChainPosition& position) {
   Numbers numbers;
-  numbers.Add(deleted ? kDeleted : 0);
+  numbers.Add(flags);
   numbers.Add(position.depth);
-  numbers.AddBody({pair.mod_revision, sub}, position.jumps, deleted ? nullptr : &pair);
+  numbers.AddBody({pair.mod_revision, sub}, position.jumps, flags == kDeleted ? nullptr : &pair);
+  if (flags == kApart) numbers.Add(pair.value.size());
   return Allocate(pair, sub, numbers.bytes(), pair.value);
 }
 
@@ -112,13 +126,15 @@ bool TakeJumps(std::string_view* bytes, size_t max_jumps, Jumps* jumps) {
 }
 
 // What follows the jumps of a version that is no tombstone.
-bool TakePair(std::string_view bytes, KeyValueRef* pair) {
+bool TakePair(std::string_view bytes, uint8_t flags, KeyValueRef* pair) {
   if (!TakeSigned(&bytes, &pair->create_revision) || !TakeSigned(&bytes, &pair->version) ||
       !TakeSigned(&bytes, &pair->lease)) {
     return false;
   }
+  uint64_t size = bytes.size();
+  if (flags != 0 && (flags != kApart || !TakeVarint(&bytes, &size) || size == 0)) return false;
   pair->value = bytes;
-  return true;
+  return bytes.empty() || bytes.size() == size;
 }
 
 // `front` has the flags and the depth of the record.
@@ -130,7 +146,7 @@ VersionPtr DecodeBody(std::string_view key, std::string_view front, std::string_
   KeyValueRef pair;
   pair.key = key;
   pair.mod_revision = mod.main;
-  if (front[0] == kDeleted ? !rest.empty() : !TakePair(rest, &pair)) return nullptr;
+  if (front[0] == kDeleted ? !rest.empty() : !TakePair(rest, front[0], &pair)) return nullptr;
   return Allocate(pair, mod.sub, front, body);
 }
 
@@ -157,6 +173,21 @@ bool DecodeUndoKey(std::string_view bytes, Revision* revision) {
   return revision->main >= 0;
 }
 
+std::string ValueKey(Revision written, std::string_view key) {
+  std::string bytes;
+  bytes.reserve(1 + kUndoKeyBytes + key.size());
+  bytes.push_back('\xff');
+  AppendUndoKey(written, &bytes);
+  bytes.append(key);
+  return bytes;
+}
+
+bool DecodeValueKey(std::string_view bytes, Revision* written, std::string_view* key) {
+  if (!IsValueKey(bytes) || !DecodeUndoKey(bytes.substr(1, kUndoKeyBytes), written)) return false;
+  *key = bytes.substr(1 + kUndoKeyBytes);
+  return true;
+}
+
 std::string LeaseRecordKey(int64_t id) {
   std::string key;
   AppendBig(static_cast<uint64_t>(id), &key);
@@ -175,24 +206,33 @@ std::string LeaseAttachmentKey(int64_t id, std::string_view key) {
   return result;
 }
 
-VersionPtr MakeVersion(const KeyValueRef& pair, int64_t sub, const ChainPosition& position) {
-  return Encode(pair, sub, /*deleted=*/false, position);
+VersionPtr MakeVersion(const KeyValueRef& pair, int64_t sub, const ChainPosition& position,
+                       bool is_apart) {
+  KEELSON_CHECK(!is_apart || !pair.value.empty(), "a value that is apart is not empty");
+  return Encode(pair, sub, is_apart ? kApart : 0, position);
 }
 
 VersionPtr MakeTombstone(std::string_view key, Revision mod, const ChainPosition& position) {
   KeyValueRef pair;
   pair.key = key;
   pair.mod_revision = mod.main;
-  return Encode(pair, mod.sub, /*deleted=*/true, position);
+  return Encode(pair, mod.sub, kDeleted, position);
 }
 
 VersionPtr DecodeVersion(std::string_view bytes, std::string_view key) {
   std::string_view body = bytes;
   uint8_t flags = 0;
   uint64_t depth = 0;
-  if (!TakeByte(&body, &flags) || (flags & ~kDeleted) != 0) return nullptr;
+  if (!TakeByte(&body, &flags) || (flags & ~kVersionFlags) != 0) return nullptr;
   if (!TakeVarint(&body, &depth) || depth == 0) return nullptr;
   return DecodeBody(key, bytes.substr(0, bytes.size() - body.size()), body);
+}
+
+VersionPtr AddValue(const Version& version, std::string_view value) {
+  KeyValueRef pair = version;
+  pair.value = value;
+  VersionPtr whole = Allocate(pair, version.sub, version.record(), value);
+  return !value.empty() && DecodePair(whole->record(), whole->key, &pair) ? whole : nullptr;
 }
 
 void ReadPosition(const Version& version, size_t max_jumps, ChainPosition* position) {
@@ -208,19 +248,20 @@ bool DecodePair(std::string_view bytes, std::string_view key, KeyValueRef* pair)
   uint64_t depth = 0;
   Revision mod;
   Jumps jumps;
-  if (!TakeByte(&bytes, &flags) || flags != 0) return false;
+  if (!TakeByte(&bytes, &flags)) return false;
   if (!TakeVarint(&bytes, &depth) || depth == 0) return false;
   if (!TakeRevision(&bytes, &mod) || !TakeJumps(&bytes, kMaxJumps, &jumps)) return false;
   pair->key = key;
   pair->mod_revision = mod.main;
-  return TakePair(bytes, pair);
+  return TakePair(bytes, flags, pair);
 }
 
 bool DecodeVersionHead(std::string_view bytes, VersionHead* head) {
   uint8_t flags = 0;
   uint64_t depth = 0;
-  if (!TakeByte(&bytes, &flags) || (flags & ~kDeleted) != 0) return false;
+  if (!TakeByte(&bytes, &flags) || (flags & ~kVersionFlags) != 0) return false;
   head->deleted = (flags & kDeleted) != 0;
+  head->is_apart = (flags & kApart) != 0;
   return TakeVarint(&bytes, &depth) && TakeRevision(&bytes, &head->mod);
 }
 
@@ -233,7 +274,7 @@ bool IsDeletedBy(std::string_view bytes, int64_t revision) {
 void EncodeUndo(const UndoHead& head, const Version* previous, std::string* out) {
   uint8_t flags = head.change_deleted ? kChangeDeleted : 0;
   if (head.time_ms != 0) flags |= kStamped;
-  if (previous != nullptr) flags |= kHasPrevious | (previous->deleted() ? kDeleted : 0);
+  if (previous != nullptr) flags |= kHasPrevious | previous->record().front();
   out->push_back(static_cast<char>(flags));
   AppendVarint(head.bytes_before, out);
   AppendVarint(head.key.size(), out);
@@ -244,11 +285,17 @@ void EncodeUndo(const UndoHead& head, const Version* previous, std::string* out)
     out->append(head.author);
   }
   if (previous == nullptr) return;
-  ChainPosition position;
-  ReadPosition(*previous, 1, &position);
-  Numbers numbers;
-  numbers.AddBody(previous->mod(), position.jumps, previous->deleted() ? nullptr : previous);
-  out->append(numbers.bytes()).append(previous->value);
+  // The body is copied from the record, without the jumps after the first.
+  std::string_view rest = previous->stored_record().substr(1);
+  TakeNumbers(&rest, 1);
+  out->append(TakeNumbers(&rest, 2));
+  const size_t jumps = static_cast<uint8_t>(TakeNumbers(&rest, 1).front()) & 0x7f;
+  out->push_back(jumps > 0 ? 1 : 0);
+  if (jumps > 0) {
+    out->append(TakeNumbers(&rest, kNumbersOfJump));
+    TakeNumbers(&rest, kNumbersOfJump * (jumps - 1));
+  }
+  out->append(rest);
 }
 
 namespace {
@@ -285,7 +332,7 @@ bool DecodeUndo(std::string_view bytes, UndoHead* head, VersionPtr* previous) {
   if (!TakeUndoHead(&bytes, head, &flags)) return false;
   *previous = nullptr;
   if ((flags & kHasPrevious) == 0) return bytes.empty();
-  const char flags_and_depth[] = {static_cast<char>(flags & kDeleted), 1};
+  const char flags_and_depth[] = {static_cast<char>(flags & kVersionFlags), 1};
   *previous = DecodeBody(head->key, {flags_and_depth, 2}, bytes);
   return *previous != nullptr;
 }
@@ -304,7 +351,9 @@ bool EncodeUndoWithoutPrevious(std::string_view undo, int64_t main, std::string*
 std::string EncodeState(const StoreState& state) {
   std::string out;
   const Timeline& timeline = state.timeline;
-  AppendVarint(timeline.time_ms == 0 ? kFirstFormatVersion : kFormatVersion, &out);
+  uint32_t format = timeline.time_ms == 0 ? kFirstFormatVersion : kTimelineFormatVersion;
+  if (state.keeps_values_apart) format = kFormatVersion;
+  AppendVarint(format, &out);
   AppendVarint(state.applied.term.value(), &out);
   AppendVarint(state.applied.index.value(), &out);
   AppendSigned(state.revision, &out);
@@ -312,7 +361,7 @@ std::string EncodeState(const StoreState& state) {
   AppendVarint(state.live_bytes, &out);
   AppendVarint(state.undo_bytes, &out);
   AppendVarint(state.dropped_bytes, &out);
-  if (timeline.time_ms == 0) return out;
+  if (format == kFirstFormatVersion) return out;
   AppendSigned(timeline.time_ms, &out);
   AppendSigned(timeline.held_from, &out);
   AppendSigned(timeline.first_revision, &out);
@@ -325,6 +374,7 @@ bool DecodeState(std::string_view bytes, StoreState* state, uint32_t* version) {
   if (!TakeVarint(&bytes, &format)) return false;
   *version = static_cast<uint32_t>(format);
   if (format < kFirstFormatVersion || format > kFormatVersion) return false;
+  state->keeps_values_apart = format > kTimelineFormatVersion;
   Timeline& timeline = state->timeline = {};
   const auto take_timeline = [&] {
     return format == kFirstFormatVersion ||

@@ -14,9 +14,11 @@
 
 namespace keelson::storage {
 
-// A store has the first format until a request carries a time.
+// A store has the first format until a request carries a time, and the second until it keeps large
+// values apart.
 inline constexpr uint32_t kFirstFormatVersion = 1;
-inline constexpr uint32_t kFormatVersion = 2;
+inline constexpr uint32_t kTimelineFormatVersion = 2;
+inline constexpr uint32_t kFormatVersion = 3;
 
 // --- keys --------------------------------------------------------------------------------------
 // undo: main (8 bytes, big endian), sub (4 bytes, big endian): byte order is revision order.
@@ -24,6 +26,11 @@ inline constexpr size_t kUndoKeyBytes = 12;
 std::string UndoKey(Revision revision);
 void AppendUndoKey(Revision revision, std::string* out);
 bool DecodeUndoKey(std::string_view bytes, Revision* revision);
+
+// Large values, in undo: a byte that no revision begins with, the revision as above, and the key.
+std::string ValueKey(Revision written, std::string_view key);
+inline bool IsValueKey(std::string_view bytes) { return bytes.starts_with('\xff'); }
+bool DecodeValueKey(std::string_view bytes, Revision* written, std::string_view* key);
 
 // leases: id (8 bytes, big endian). lease_keys: the same followed by the attached key.
 std::string LeaseRecordKey(int64_t id);
@@ -38,22 +45,28 @@ inline constexpr std::string_view kCountBucketPrefix = "k";  // + first key of t
 inline constexpr std::string_view kBlobPrefix = "b";         // + name
 
 // --- values ------------------------------------------------------------------------------------
-// The value in latest is Version::record. `pair` was written as change `sub` of its revision.
-VersionPtr MakeVersion(const KeyValueRef& pair, int64_t sub, const ChainPosition& position);
+// The value in latest is Version::stored_record. `pair` was written as change `sub` of its
+// revision.
+VersionPtr MakeVersion(const KeyValueRef& pair, int64_t sub, const ChainPosition& position,
+                       bool is_apart = false);
 VersionPtr MakeTombstone(std::string_view key, Revision mod, const ChainPosition& position);
 // Returns null for other bytes.
 VersionPtr DecodeVersion(std::string_view bytes, std::string_view key);
+// Returns null if the record of `version`, which lacks its value, names another size.
+VersionPtr AddValue(const Version& version, std::string_view value);
 // Reads the depth and the first `max_jumps` jumps.
 void ReadPosition(const Version& version, size_t max_jumps, ChainPosition* position);
 // Only what a scan needs to tell whether the record counts, without copying the value.
 struct VersionHead {
   Revision mod;
   bool deleted = false;
+  bool is_apart = false;
 };
 bool DecodeVersionHead(std::string_view bytes, VersionHead* head);
 // Whether the record is a sound tombstone of `revision` or an earlier one.
 bool IsDeletedBy(std::string_view bytes, int64_t revision);
-// The pair of a record that is no tombstone, without copying anything.
+// The pair of a record that is no tombstone, without copying anything. A value that is apart may be
+// missing.
 bool DecodePair(std::string_view bytes, std::string_view key, KeyValueRef* pair);
 
 // The value in undo: a head, and the version that the change has replaced.
@@ -82,6 +95,7 @@ struct StoreState {
   uint64_t undo_bytes = 0;     // of all undo records ever written
   uint64_t dropped_bytes = 0;  // of those at or below the compaction revision
   Timeline timeline = {};
+  bool keeps_values_apart = false;
   uint64_t db_size() const { return live_bytes + undo_bytes - dropped_bytes; }
   bool operator==(const StoreState&) const = default;
 };

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "base/try.h"
 #include "storage/mvcc/mutants.h"
 #include "storage/mvcc/table_files.h"
@@ -33,7 +34,7 @@ absl::Status WriteLatest(const std::vector<VersionPtr>& newest, RecordSink sink)
                    [](const auto& a, const auto& b) { return a.first < b.first; });
   for (size_t i = 0; i < sorted.size(); ++i) {
     if (i + kFetchAhead < sorted.size()) FetchVersion(sorted[i + kFetchAhead].second, 7);
-    KEELSON_TRY(sink(sorted[i].first, sorted[i].second->record()));
+    KEELSON_TRY(sink(sorted[i].first, sorted[i].second->stored_record()));
   }
   return absl::OkStatus();
 }
@@ -62,6 +63,24 @@ absl::Status WriteUndo(const std::deque<BufferedChange>& changes, int64_t bound,
   return absl::OkStatus();
 }
 
+// Leaves out the values that are dead at the bound already; see IsValueDead.
+absl::Status WriteValues(const Generation& generation, int64_t bound, RecordSink sink) {
+  if (!generation.may_have_large_values) return absl::OkStatus();
+  absl::btree_set<Revision> dead;
+  for (const BufferedChange& change : generation.changes) {
+    if (change.now->mod_revision > bound) break;
+    const Version* const replaced = change.replaced.get();
+    if (replaced != nullptr && replaced->is_apart() && replaced->mod_revision < bound)
+      dead.insert(replaced->mod());
+  }
+  for (const BufferedChange& change : generation.changes) {
+    const Version& version = *change.now;
+    if (version.is_apart() && !dead.contains(version.mod()))
+      KEELSON_TRY(sink(ValueKey(version.mod(), version.key), version.value));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status WriteGeneration(RocksDb& db, const Generation& generation, int64_t bound) {
   KEELSON_TRY(db.CheckFlush());
   TableFiles files(&db, db.options().dir);
@@ -74,6 +93,8 @@ absl::Status WriteGeneration(RocksDb& db, const Generation& generation, int64_t 
       files.Write(kLatest, [&](RecordSink sink) { return WriteLatest(generation.newest, sink); }));
   KEELSON_TRY(files.Write(
       kUndo, [&](RecordSink sink) { return WriteUndo(generation.changes, bound, sink); }));
+  KEELSON_TRY(
+      files.Write(kUndo, [&](RecordSink sink) { return WriteValues(generation, bound, sink); }));
   return files.Ingest();
 }
 

@@ -33,8 +33,8 @@ class Hash : public SlicedResult<HashResult> {
     SliceMeter meter(budget, view_->options());
     const auto add = [&](const HistoryRecord& record) -> absl::StatusOr<bool> {
       if (meter.UsedUp()) return false;
-      KEELSON_TRY(AddChange(record));
-      meter.Spend(record.bytes());
+      KEELSON_TRY_VALUE(bytes, AddChange(record));
+      meter.Spend(bytes);
       return true;
     };
     KEELSON_TRY_VALUE(has_ended, reader_.VisitHistory(&next_, revision_, add));
@@ -55,15 +55,16 @@ class Hash : public SlicedResult<HashResult> {
     crc_ = Crc32c(kv.value, Crc32c(buffer_, crc_));
   }
 
-  absl::Status AddChange(const HistoryRecord& record) {
+  absl::StatusOr<uint64_t> AddChange(const HistoryRecord& record) {
     KEELSON_TRY_VALUE(replaced, reader_.ReplacedBy(record));
     buffer_ = UndoKey(record.revision);
     buffer_.push_back(record.head.change_deleted ? 'd' : 'p');
     AppendVarint(record.head.key.size(), &buffer_);
     buffer_.append(record.head.key);
     crc_ = Crc32c(buffer_, crc_);
-    if (IsLive(replaced)) Add(*replaced);
-    return absl::OkStatus();
+    KEELSON_TRY_VALUE(pair, reader_.PairAt(std::move(replaced)));
+    if (pair != nullptr) Add(*pair);
+    return record.head.key.size() + (pair != nullptr ? pair->value.size() : 0);
   }
 
   const ViewStatePtr view_;

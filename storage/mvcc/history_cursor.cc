@@ -70,9 +70,8 @@ class HistoryCursorImpl : public HistoryCursor {
     const auto take = [&](const HistoryRecord& record) -> absl::StatusOr<bool> {
       if (meter->UsedUp()) return false;
       const bool is_wanted = !wanted_ || wanted_(record.head.key);
-      if (is_wanted) KEELSON_TRY(Take(record));
-      const bool has_now = is_wanted && record.buffered != nullptr;
-      meter->Spend(record.bytes() + (has_now ? record.buffered->now->value.size() : 0));
+      KEELSON_TRY_VALUE(bytes, is_wanted ? Take(record) : absl::StatusOr<uint64_t>(0));
+      meter->Spend(record.bytes() + bytes);
       return true;
     };
     KEELSON_TRY_VALUE(has_ended, reader_.VisitHistory(&next_, view_->revision(), take));
@@ -80,22 +79,30 @@ class HistoryCursorImpl : public HistoryCursor {
     return absl::OkStatus();
   }
 
-  absl::Status Take(const HistoryRecord& record) {
+  // Returns the bytes that it has taken besides those of the record.
+  absl::StatusOr<uint64_t> Take(const HistoryRecord& record) {
     const std::string_view key = record.head.key;
-    KEELSON_TRY_VALUE(replaced, reader_.ReplacedBy(record));
-    if (auto open = unresolved_.find(ToAbsl(key)); open != unresolved_.end()) {
-      Change& earlier = pending_[open->second - first_number_];
-      if (!IsLive(replaced) || replaced->mod() != earlier.rev) return Damaged();
-      earlier.now = replaced;
-      unresolved_.erase(open);
-    }
+    const auto open = unresolved_.find(ToAbsl(key));
+    const bool shows_previous = with_previous_ && record.revision.main > view_->compact_revision();
     Change change;
+    uint64_t bytes = 0;
+    if (shows_previous || open != unresolved_.end()) {
+      KEELSON_TRY_VALUE(replaced, reader_.ReplacedBy(record));
+      KEELSON_TRY_VALUE(pair, reader_.PairAt(replaced));
+      if (pair != nullptr && replaced->lacks_value()) bytes += pair->value.size();
+      if (shows_previous) change.prev = pair;
+      if (open != unresolved_.end()) {
+        Change& earlier = pending_[open->second - first_number_];
+        if (pair == nullptr || replaced->mod() != earlier.rev) return Damaged();
+        earlier.now = std::move(pair);
+        unresolved_.erase(open);
+      }
+    }
     change.rev = record.revision;
     change.deleted = record.head.change_deleted;
-    if (with_previous_ && change.rev.main > view_->compact_revision())
-      change.prev = PairOf(std::move(replaced));
     if (record.buffered != nullptr) {
       change.now = record.buffered->now;
+      bytes += change.now->value.size();
     } else if (change.deleted) {
       change.now = MakeTombstone(key, change.rev, {});
     } else {
@@ -103,7 +110,7 @@ class HistoryCursorImpl : public HistoryCursor {
     }
     keys_.emplace_back(change.now == nullptr ? key : "");
     pending_.push_back(std::move(change));
-    return absl::OkStatus();
+    return bytes;
   }
 
   absl::Status Emit(SliceMeter* meter, std::vector<Change>* out) {
@@ -114,7 +121,7 @@ class HistoryCursorImpl : public HistoryCursor {
         if (meter->UsedUp()) return absl::OkStatus();
         absl::Status status = Resolve(resolved_);
         if (!status.ok()) return status;
-        meter->Spend(0);
+        meter->Spend(pending_[resolved_].now->value.size());
       }
       for (; resolved_ > 0; --resolved_, ++first_number_) {
         out->push_back(std::move(pending_.front()));
@@ -137,7 +144,8 @@ class HistoryCursorImpl : public HistoryCursor {
     if (*version == nullptr || (*version)->mod() != change.rev || (*version)->deleted()) {
       return Damaged();
     }
-    change.now = *std::move(version);
+    KEELSON_TRY_VALUE(pair, reader_.PairAt(*std::move(version)));
+    change.now = std::move(pair);
     unresolved_.erase(key);
     return absl::OkStatus();
   }

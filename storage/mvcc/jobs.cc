@@ -5,11 +5,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/utilities/checkpoint.h"
 #include "storage/mvcc/checkpoint_mend.h"
 #include "storage/mvcc/codec.h"
 #include "storage/mvcc/flush.h"
+#include "storage/mvcc/large_values.h"
 #include "storage/mvcc/rocks_fs.h"
 
 namespace keelson::storage {
@@ -60,10 +62,22 @@ class DropHistoryJob : public BackgroundJob {
                   db_->Describe("drop history"));
     if (!status.ok()) return status;
     DropLeftovers(UndoKey({std::max<int64_t>(bound_, 0) + 1, 0}));
-    return RewriteTombstones();
+    KEELSON_TRY(RewriteTombstones());
+    return RewriteValues();
   }
 
  private:
+  absl::Status RewriteValues() {
+    KEELSON_TRY_VALUE(groups, PickValueFiles(*db_, bound_));
+    for (const std::vector<std::string>& files : groups) {
+      Compact(kUndo, files, db_->db().NumberLevels(db_->family(kUndo)) - 1);
+      if (!FlushWaits()) continue;
+      db_->retention().NoteLeftOver();
+      break;
+    }
+    return absl::OkStatus();
+  }
+
   // DeleteFilesInRanges passes over files in level 0, and over those with changes of the bound's
   // own revision. Compacting such costs little: the filter skips from their first key to the bound,
   // and keeps of these changes only that they were made.

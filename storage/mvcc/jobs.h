@@ -14,8 +14,8 @@ namespace keelson::storage {
 // Runs FlushFrozen.
 std::unique_ptr<BackgroundJob> MakeFlushJob(std::shared_ptr<WriteBuffer> buffer, int64_t bound);
 
-// Removes files of "undo" that lie wholly below the bound, and rewrites files of "latest" of which
-// tombstones that the bound covers make up a large part. It gives way once much is unflushed.
+// Removes files of "undo" that lie wholly below the bound, and rewrites files of which dead
+// tombstones or dead values make up a large part. It gives way once much is unflushed.
 std::unique_ptr<BackgroundJob> MakeDropHistoryJob(
     std::shared_ptr<RocksDb> db, int64_t bound,
     std::shared_ptr<const std::atomic<uint64_t>> unflushed_bytes);

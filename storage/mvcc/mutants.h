@@ -55,4 +55,11 @@ inline constexpr bool kMutantRangeSkipsFrozen = true;
 KEELSON_DEFINE_MUTANT(kMutantRangeSkipsFrozen, "RANGE_SKIPS_FROZEN");
 #endif
 
+// A large value is removed once it is overwritten, although the history still needs it.
+#ifdef KEELSON_MUTANT_VALUE_DIES_WHEN_REPLACED
+inline constexpr bool kMutantValueDiesWhenReplaced = true;
+#else
+KEELSON_DEFINE_MUTANT(kMutantValueDiesWhenReplaced, "VALUE_DIES_WHEN_REPLACED");
+#endif
+
 }  // namespace keelson::storage

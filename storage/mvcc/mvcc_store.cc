@@ -90,14 +90,14 @@ class StoreImpl : public MvccStore {
 
   absl::StatusOr<KeyValuePtr> GetNewest(std::string_view key) override {
     KEELSON_TRY_VALUE(version, core_.reader().ReadLatest(key, RecordReader::Cache::kFill));
-    return PairOf(std::move(version));
+    return core_.reader().PairAt(std::move(version));
   }
 
   KeyValuePtr FindRecent(std::string_view key) override {
     std::optional<VersionPtr> version =
         core_.buffer->Find(key, {revision(), INT64_MAX}, /*counts_as_use=*/true);
     const bool counts = version && *version != nullptr && (*version)->mod_revision <= revision();
-    return counts ? PairOf(*std::move(version)) : nullptr;
+    return counts && !(*version)->lacks_value() ? PairOf(*std::move(version)) : nullptr;
   }
 
   absl::Status ForEachLease(
@@ -137,6 +137,7 @@ class StoreImpl : public MvccStore {
     return MakeCompactionJob(core_.db);
   }
   void PauseCompactions(bool paused) override { db().env().PauseCompactions(paused); }
+  void SetShortOfRoom(bool is_short) override { db().retention().SetShortOfRoom(is_short); }
 
   std::unique_ptr<VerifyJob> StartVerify(uint64_t from, uint64_t max_bytes) override {
     return MakeVerifyJob(core_.db, from, max_bytes);

@@ -46,6 +46,7 @@ struct MvccOptions {
   uint64_t recent_bytes = 48 << 20;  // newest versions of keys that were read or written lately
   uint64_t file_bytes = 64 << 20;    // target size of a table file
   uint64_t block_bytes = 4 << 10;
+  uint64_t large_value_bytes = 2 << 10;  // From this size on, see ApplyBatch::KeepLargeValuesApart.
   uint64_t background_bytes_per_second = 64 << 20;  // rate limit of flush and compaction; 0: none
   int compact_at_l0_files = 4;
   // Buckets of the count index are split above this many keys.
@@ -130,6 +131,8 @@ class MvccStore {
   // While paused no further compaction begins, RocksDB's own neither: each needs room for its
   // output before it gives any back. What StartDropHistory does goes on.
   virtual void PauseCompactions(bool paused) = 0;
+  // On a disk that is short of room, dropping history rewrites files even for a few dead values.
+  virtual void SetShortOfRoom(bool is_short) = 0;
   // Checks files, from where the last job's next() says (0: from the first), until `max_bytes` are
   // read.
   virtual std::unique_ptr<VerifyJob> StartVerify(uint64_t from, uint64_t max_bytes) = 0;

@@ -54,21 +54,17 @@ class RangeCursorImpl : public RangeCursor {
   absl::StatusOr<uint64_t> Show(const LiveScan& it, Visitor visit) {
     VersionHead head;
     if (!DecodeVersionHead(it.value(), &head)) return Damaged();
-    if (head.mod.main <= revision_) {
+    if (head.mod.main <= revision_ && (keys_only_ || !head.is_apart)) {
       if (head.deleted) return it.key().size();
       KeyValueRef pair;
       if (!DecodePair(it.value(), it.key(), &pair)) return Damaged();
       return ShowPair(pair, visit);
     }
-    return ShowVersion(it, FindOld(it), visit);
-  }
-
-  absl::StatusOr<uint64_t> ShowVersion(const LiveScan& it,
-                                       const absl::StatusOr<VersionPtr>& version,
-                                       Visitor visit) const {
-    if (!version.ok()) return version.status();
-    if (*version == nullptr || (*version)->deleted()) return it.key().size();
-    return ShowPair(**version, visit);
+    KEELSON_TRY_VALUE(version, FindOld(it));
+    if (!IsLive(version)) return it.key().size();
+    if (keys_only_) return ShowPair(*version, visit);
+    KEELSON_TRY_VALUE(whole, reader_.Complete(std::move(version)));
+    return ShowPair(*whole, visit);
   }
 
   uint64_t ShowPair(KeyValueRef pair, Visitor visit) const {

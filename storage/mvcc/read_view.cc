@@ -58,9 +58,7 @@ absl::StatusOr<KeyValuePtr> ViewState::Get(std::string_view key, int64_t revisio
   absl::Status status = CheckRevision(revision);
   if (!status.ok()) return status;
   KEELSON_TRY_VALUE(newest, reader_.ReadLatest(key, RecordReader::Cache::kFill));
-  if (revision <= 0) return PairOf(std::move(newest));
-  KEELSON_TRY_VALUE(version, FindVersion(reader_, std::move(newest), {revision, INT64_MAX}));
-  return PairOf(std::move(version));
+  return reader_.PairAt(std::move(newest), revision > 0 ? Revision{revision, INT64_MAX} : kNewest);
 }
 
 absl::StatusOr<std::unique_ptr<RangeCursor>> ViewState::Range(KeyRange range,

@@ -4,10 +4,9 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/escaping.h"
-#include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/try.h"
+#include "storage/mvcc/stored_versions.h"
 
 namespace keelson::storage {
 
@@ -26,41 +25,33 @@ absl::StatusOr<VersionPtr> RecordReader::ReadLatest(std::string_view key, Cache 
   const uint64_t flushes = buffer_->flushes();
   if (auto buffered = buffer_->Find(key, bound_, cache == Cache::kFill))
     return FindVersion(*this, *std::move(buffered), bound_);
-  rocksdb::PinnableSlice record;
-  const rocksdb::Status status = db().db().Get({}, db().family(kLatest), ToSlice(key), &record);
-  VersionPtr newest;
-  if (!status.IsNotFound()) {
-    KEELSON_TRY(db().CheckRead(status, "read latest"));
-    newest = DecodeVersion(ToView(record), key);
-    if (newest == nullptr) {
-      return Damaged(
-          absl::StrCat("the record of key ", absl::CEscape(std::string(key)), " is damaged"));
-    }
-  }
-  if (cache == Cache::kFill) buffer_->Remember(key, newest, flushes);
+  KEELSON_TRY_VALUE(stored, StoredVersions(db()).ReadLatest(key));
+  if (cache == Cache::kLeave) return FindVersion(*this, std::move(stored), bound_);
+  KEELSON_TRY_VALUE(newest, Complete(std::move(stored)));
+  buffer_->Remember(key, newest, flushes);
   return FindVersion(*this, std::move(newest), bound_);
 }
 
 absl::StatusOr<VersionPtr> RecordReader::ReadUndo(Revision superseded_by,
                                                   std::string_view key) const {
-  const auto damaged = [&](const char* problem) {
-    return Damaged(absl::StrCat("history at revision ", superseded_by.main, ".", superseded_by.sub,
-                                " of key ", absl::CEscape(std::string(key)), " ", problem));
-  };
-  if (auto change = buffer_->FindChange(superseded_by)) {
-    if (change->now->key != key) return damaged("belongs to another key");
-    return std::move(change->replaced);
-  }
-  rocksdb::PinnableSlice record;
-  const rocksdb::Status status =
-      db().db().Get({}, db().family(kUndo), UndoKey(superseded_by), &record);
-  if (status.IsNotFound()) return damaged("is missing");
-  KEELSON_TRY(db().CheckRead(status, "read undo"));
-  UndoHead head;
-  VersionPtr replaced;
-  if (!DecodeUndo(ToView(record), &head, &replaced)) return damaged("is damaged");
-  if (head.key != key) return damaged("belongs to another key");
-  return replaced;
+  const StoredVersions files(db());
+  std::optional<BufferedChange> change = buffer_->FindChange(superseded_by);
+  if (!change) return files.ReadUndo(superseded_by, key);
+  if (change->now->key == key) return std::move(change->replaced);
+  return files.Damaged("history", superseded_by, key, "belongs to another key");
+}
+
+// The files of a spill can name a value that the store has not flushed yet.
+absl::StatusOr<VersionPtr> RecordReader::Complete(VersionPtr version) const {
+  if (version == nullptr || !version->lacks_value()) return version;
+  if (auto change = buffer_->FindChange(version->mod())) return std::move(change->now);
+  return StoredVersions(db()).ReadValue(*version);
+}
+
+absl::StatusOr<KeyValuePtr> RecordReader::PairAt(VersionPtr newest, Revision bound) const {
+  KEELSON_TRY_VALUE(found, FindVersion(*this, std::move(newest), bound));
+  KEELSON_TRY_VALUE(whole, Complete(std::move(found)));
+  return PairOf(std::move(whole));
 }
 
 absl::StatusOr<std::optional<std::string>> RecordReader::Get(Family family,

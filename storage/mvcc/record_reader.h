@@ -39,6 +39,10 @@ class RecordReader final : public UndoSource {
   enum class Cache { kFill, kLeave };
   absl::StatusOr<VersionPtr> ReadLatest(std::string_view key, Cache cache = Cache::kLeave) const;
   absl::StatusOr<VersionPtr> ReadUndo(Revision superseded_by, std::string_view key) const override;
+  // Any version that this class returns may lack its value. This reads it. `version` may be null.
+  absl::StatusOr<VersionPtr> Complete(VersionPtr version) const;
+  // The pair at `bound` of the key whose newest version is `newest`; null if there is none.
+  absl::StatusOr<KeyValuePtr> PairAt(VersionPtr newest, Revision bound = kNewest) const;
   // The record of any family but "latest".
   absl::StatusOr<std::optional<std::string>> Get(Family family, std::string_view key) const;
 

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "storage/mvcc/codec.h"
+#include "storage/mvcc/large_values.h"
 
 namespace keelson::storage {
 namespace {
@@ -15,7 +16,7 @@ constexpr char kTombstonesProperty[] = "keelson.tombstones";
 
 class LatestFilter : public rocksdb::CompactionFilter {
  public:
-  explicit LatestFilter(int64_t bound) : bound_(bound) {}
+  LatestFilter(int64_t bound, const RocksDb*) : bound_(bound) {}
   const char* Name() const override { return "KeelsonLatestFilter"; }
 
   Decision FilterV2(int, const rocksdb::Slice&, ValueType type, const rocksdb::Slice& value,
@@ -32,8 +33,10 @@ class LatestFilter : public rocksdb::CompactionFilter {
 
 class UndoFilter : public rocksdb::CompactionFilter {
  public:
-  explicit UndoFilter(int64_t bound)
-      : main_(std::max<int64_t>(bound, 0)),
+  // Without `db`, all values stay.
+  UndoFilter(int64_t bound, const RocksDb* db)
+      : db_(db),
+        main_(std::max<int64_t>(bound, 0)),
         bound_(UndoKey({main_, 0})),
         above_(UndoKey({main_ + 1, 0})) {}
   const char* Name() const override { return "KeelsonUndoFilter"; }
@@ -41,6 +44,10 @@ class UndoFilter : public rocksdb::CompactionFilter {
   // Skipping is safe here: an undo key is written once, so nothing older hides under it.
   Decision FilterV2(int, const rocksdb::Slice& key, ValueType type, const rocksdb::Slice& value,
                     std::string* without_previous, std::string* skip_until) const override {
+    if (IsValueKey(ToView(key))) {
+      const bool is_dead = db_ != nullptr && IsValueDead(*db_, ToView(key), main_);
+      return is_dead ? Decision::kRemove : Decision::kKeep;
+    }
     if (key.compare(bound_) < 0) {
       *skip_until = bound_;
       return Decision::kRemoveAndSkipUntil;
@@ -53,6 +60,7 @@ class UndoFilter : public rocksdb::CompactionFilter {
   }
 
  private:
+  const RocksDb* const db_;
   const int64_t main_;
   const std::string bound_;
   const std::string above_;
@@ -61,18 +69,21 @@ class UndoFilter : public rocksdb::CompactionFilter {
 template <typename Filter>
 class Factory : public rocksdb::CompactionFilterFactory {
  public:
-  explicit Factory(std::shared_ptr<const Retention> retention) : retention_(std::move(retention)) {}
+  Factory(std::shared_ptr<const Retention> retention, const RocksDb* db)
+      : retention_(std::move(retention)), db_(db) {}
   const char* Name() const override { return "KeelsonFilterFactory"; }
 
   std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
-      const rocksdb::CompactionFilter::Context&) override {
+      const rocksdb::CompactionFilter::Context& context) override {
     const int64_t bound = retention_->droppable_below();
     if (bound < 0) return nullptr;
-    return std::make_unique<Filter>(bound);
+    // RocksDB's own compactions can run while the database closes, so they must not read it.
+    return std::make_unique<Filter>(bound, context.is_manual_compaction ? db_ : nullptr);
   }
 
  private:
   const std::shared_ptr<const Retention> retention_;
+  const RocksDb* const db_;
 };
 
 class TombstoneCounter : public rocksdb::TablePropertiesCollector {
@@ -167,12 +178,12 @@ uint64_t Retention::open_views() const {
 
 std::shared_ptr<rocksdb::CompactionFilterFactory> MakeLatestFilter(
     std::shared_ptr<const Retention> retention) {
-  return std::make_shared<Factory<LatestFilter>>(std::move(retention));
+  return std::make_shared<Factory<LatestFilter>>(std::move(retention), nullptr);
 }
 
 std::shared_ptr<rocksdb::CompactionFilterFactory> MakeUndoFilter(
-    std::shared_ptr<const Retention> retention) {
-  return std::make_shared<Factory<UndoFilter>>(std::move(retention));
+    std::shared_ptr<const Retention> retention, const RocksDb* db) {
+  return std::make_shared<Factory<UndoFilter>>(std::move(retention), db);
 }
 
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MakeTombstoneCounter(

@@ -8,8 +8,10 @@
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/listener.h"
 #include "rocksdb/rate_limiter.h"
+#include "rocksdb/sst_partitioner.h"
 #include "rocksdb/table.h"
 #include "rocksdb/version.h"
+#include "storage/mvcc/large_values.h"
 #include "storage/mvcc/rocks_db.h"
 #include "storage/mvcc/rocks_fs.h"
 
@@ -32,9 +34,10 @@ rocksdb::BlockBasedTableOptions TableOptions(Family family, uint64_t block_bytes
   table.cache_index_and_filter_blocks = true;
   table.cache_index_and_filter_blocks_with_high_priority = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
-  if (family == kLatest) {
-    // Partitions: at 100 GB the filters alone would not fit into the cache.
+  // Partitions: at 100 GB, neither the filters nor the indexes would fit into the cache.
+  if (family == kLatest || family == kUndo)
     table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  if (family == kLatest) {
     table.partition_filters = true;
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
@@ -141,7 +144,12 @@ rocksdb::ColumnFamilyOptions RocksDb::FamilyOptions(Family family) const {
     cf.compaction_filter_factory = MakeLatestFilter(retention_);
     cf.table_properties_collector_factories = {MakeTombstoneCounter(options_.min_deletions)};
   }
-  if (family == kUndo) cf.compaction_filter_factory = MakeUndoFilter(retention_);
+  if (family == kUndo) {
+    cf.compaction_filter_factory = MakeUndoFilter(retention_, this);
+    cf.table_properties_collector_factories = {MakeValueSampler()};
+    // A file with both history and values would overlap all history that is still to come.
+    cf.sst_partitioner_factory = rocksdb::NewSstPartitionerFixedPrefixFactory(1);
+  }
   cf.table_factory.reset(
       rocksdb::NewBlockBasedTableFactory(TableOptions(family, options_.block_bytes, cache_)));
   return cf;

@@ -46,7 +46,9 @@ void TableFiles::RemoveLeftovers(const RocksDb& db) {
 absl::Status TableFiles::Write(Family family, absl::FunctionRef<absl::Status(RecordSink)> produce) {
   if (db_->options().metadata_in_memory)
     return absl::ResourceExhaustedError(db_->Describe("the store was opened on a full disk"));
-  rocksdb::IngestExternalFileArg& tables = tables_.emplace_back();
+  if (tables_.empty() || tables_.back().column_family != db_->family(family))
+    tables_.emplace_back();
+  rocksdb::IngestExternalFileArg& tables = tables_.back();
   tables.column_family = db_->family(family);
   tables.options.move_files = true;
   tables.options.verify_checksums_before_ingest = true;  // See table_guard.h.
@@ -54,7 +56,8 @@ absl::Status TableFiles::Write(Family family, absl::FunctionRef<absl::Status(Rec
   // No snapshot reads the history. With a sequence number, RocksDB would write each file once more.
   tables.options.snapshot_consistency = family != kUndo;
   std::vector<std::string>& files = tables.external_files;
-  const rocksdb::Options options = db_->db().GetOptions(tables.column_family);
+  rocksdb::Options options = db_->db().GetOptions(tables.column_family);
+  options.compression = rocksdb::kNoCompression;  // Compactions compress what lives long enough.
   rocksdb::SstFileWriter writer(rocksdb::EnvOptions(options), options, tables.column_family,
                                 /*invalidate_page_cache=*/false, rocksdb::Env::IO_HIGH);
   bool is_open = false;

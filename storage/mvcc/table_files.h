@@ -23,7 +23,8 @@ class TableFiles {
   // Removes what a crash has left in the database's own directory.
   static void RemoveLeftovers(const RocksDb& db);
 
-  // `produce` gives the records of `family` to its sink, in key order. Once for each family.
+  // `produce` gives the records of `family` to its sink, in key order. The next call may go on with
+  // the same family, in new files.
   absl::Status Write(Family family, absl::FunctionRef<absl::Status(RecordSink)> produce);
   // The records are durable when it returns. After an error, a new start has all of them or none.
   absl::Status Ingest();

@@ -20,6 +20,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "absl/status/statusor.h"
+#include "base/check.h"
 #include "storage/mvcc/ref_ptr.h"
 #include "storage/mvcc/types.h"
 
@@ -41,11 +42,22 @@ inline constexpr Revision kNewest{INT64_MAX, INT64_MAX};
 // One allocation, made by codec.h: these fields, the key, and the record of "latest", which ends
 // with the value. A tombstone has only a key and a revision.
 struct Version : SharedPair {
+  // Flags in the first byte of the record.
+  static constexpr uint8_t kDeleted = 1;
+  static constexpr uint8_t kApart = 16;
+
   uint32_t sub = 0;
 
   Revision mod() const { return {mod_revision, sub}; }
   std::string_view record() const { return {key.data() + key.size(), value.data() + value.size()}; }
-  bool deleted() const { return record().front() != 0; }
+  bool deleted() const { return (record().front() & kDeleted) != 0; }
+  // The files keep the value apart from the record (large_values.h).
+  bool is_apart() const { return (record().front() & kApart) != 0; }
+  // Such a version comes from the files without its value. See RecordReader::Complete.
+  bool lacks_value() const { return value.empty() && is_apart(); }
+  std::string_view stored_record() const {
+    return record().substr(0, record().size() - (is_apart() ? value.size() : 0));
+  }
 };
 
 using VersionPtr = RefPtr<Version>;
@@ -60,7 +72,9 @@ inline bool IsLive(const VersionPtr& version) { return version != nullptr && !ve
 
 // Null for a tombstone.
 inline KeyValuePtr PairOf(VersionPtr version) {
-  return IsLive(version) ? std::move(version) : nullptr;
+  if (!IsLive(version)) return nullptr;
+  KEELSON_CHECK(!version->lacks_value(), "a pair leaves the store with its value");
+  return version;
 }
 
 // Depth and jumps of a version at `mod` that supersedes `parent` (may be null). What a store

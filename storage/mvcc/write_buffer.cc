@@ -65,6 +65,7 @@ void WriteBuffer::Add(BufferedChange change, bool is_new) {
   if (entry.place()) change.replaced = entry.version();  // The caller may have a copy.
   change.origin = SetNewest(entry, change.now);
   if (is_new) entry.SetUsed(false);
+  if (change.now->is_apart()) active_->may_have_large_values = true;
   const std::lock_guard lock(mutex_);
   const size_t listed = active_->new_keys.size();
   if (is_new) active_->new_keys.insert(active_->new_keys.end(), change.now);
@@ -187,7 +188,8 @@ void WriteBuffer::Remember(std::string_view key, VersionPtr newest, uint64_t at_
 std::optional<BufferedChange> WriteBuffer::FindChange(Revision revision) const {
   const std::lock_guard lock(mutex_);
   for (const Generation* generation : {active_.get(), frozen_.get()}) {
-    if (generation == nullptr) continue;
+    if (generation == nullptr || generation->changes.empty()) continue;
+    if (revision < generation->changes.front().now->mod()) continue;
     const auto change = FirstChangeFrom(*generation, revision);
     if (change != generation->changes.end() && change->now->mod() == revision) return *change;
   }

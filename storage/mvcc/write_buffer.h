@@ -65,6 +65,7 @@ struct Generation {
   absl::btree_set<VersionPtr, ByKey> new_keys;
   std::shared_ptr<RecordLayer> records;
   uint64_t newest_bytes = 0;
+  bool may_have_large_values = false;
 };
 
 class WriteBuffer {

@@ -37,6 +37,7 @@ void ShrinkStore(const Shrinker& shrink, server::NodeOptions& node) {
   shrink(store.timed_slice_keys, 1, 8);
   shrink(store.much_unflushed_bytes, 1, 65536);
   shrink(store.min_deletions, 1, 4);
+  shrink(store.large_value_bytes, 1, 16);
   shrink(store.recent_leases, 1, 4);
   shrink(node.spill_bytes, 1, 4096);
   shrink(node.gap_records, 1, 4);

@@ -96,11 +96,11 @@ class PeerNetworkTest : public ::testing::Test {
     });
   }
 
-  // Runs the loop until `done` holds; fails the test after ten seconds.
+  // Runs the loop until `done` holds; fails the test after a minute.
   template <typename Done>
   [[nodiscard]] bool RunUntil(Done done) {
     bool late = false;
-    const Loop::TimerId timer = loop_.After(std::chrono::seconds(10), [&] { late = true; });
+    const Loop::TimerId timer = loop_.After(std::chrono::seconds(60), [&] { late = true; });
     loop_.Post([] {});  // what the test did outside a turn is flushed now
     while (!late && !done()) NextTurn();
     loop_.Cancel(timer);

@@ -16,6 +16,7 @@ struct Caller {
   std::string certificate = {};
 
   bool IsSomebody() const { return member || !user.empty() || !identity.empty(); }
+  bool operator==(const Caller&) const = default;
 };
 
 }  // namespace keelson::server

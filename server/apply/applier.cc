@@ -15,6 +15,7 @@
 #include "server/apply/entry_judge.h"
 #include "server/apply/errors.h"
 #include "server/apply/mutants.h"
+#include "server/apply/plain_puts.h"
 #include "server/apply/request_errors.h"
 #include "server/apply/revert.h"
 #include "server/apply/txn.h"
@@ -146,6 +147,36 @@ ApplyResult Applier::Apply(const LogEntry& entry, bool want_response, storage::A
   return Decide(entry, want_response, batch);
 }
 
+ApplyResult Applier::ApplyPuts(std::span<const PlainPut> puts, LogEntry& head, bool want_response,
+                               storage::ApplyBatch& batch) {
+  if (puts.size() == 1) return ApplyPut(puts.front(), head, want_response, batch);
+  batch.LimitWork(0);
+  absl::InlinedVector<std::string_view, 32> keys;
+  for (const PlainPut& put : puts) keys.push_back(put.key);
+  batch.Expect(keys);
+  ApplyResult all;
+  if (want_response) all.parts.reserve(puts.size());
+  for (const PlainPut& put : puts) {
+    ApplyResult result = ApplyPut(put, head, want_response, batch);
+    if (result.fatal) return result;
+    if (want_response) all.parts.push_back(std::move(result));
+  }
+  return all;
+}
+
+ApplyResult Applier::ApplyPut(const PlainPut& put, LogEntry& head, bool want_response,
+                              storage::ApplyBatch& batch) {
+  etcdserverpb::PutRequest& request = *head.mutable_put();
+  request.mutable_key()->assign(put.key);
+  request.set_lease(put.lease);
+  // Some permissions depend on the value.
+  if (access_->enabled()) request.mutable_value()->assign(put.value);
+  plain_put_ = &put;
+  ApplyResult result = Apply(head, want_response, batch);
+  plain_put_ = nullptr;
+  return result;
+}
+
 ApplyResult Applier::ApplyNamed(const LogEntry& entry, bool want_response,
                                 storage::ApplyBatch& batch) {
   using Verdict = RequestTable::Verdict;
@@ -222,7 +253,10 @@ absl::Status Applier::Run(const LogEntry& entry, bool want_response, storage::Ap
   absl::Status status;
   switch (entry.request_case()) {
     case LogEntry::kPut:
-      return operations.Put(entry.put(), Respond<etcdserverpb::PutResponse>(result));
+      return operations.Put(
+          entry.put(),
+          plain_put_ != nullptr ? plain_put_->value : std::string_view(entry.put().value()),
+          want_response ? Respond<etcdserverpb::PutResponse>(result) : nullptr);
     case LogEntry::kDeleteRange:
       return Delete(entry, want_response, batch, result);
     case LogEntry::kTxn:

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -29,6 +30,8 @@ class MvccStore;
 
 namespace keelson::server {
 
+struct PlainPut;
+
 // What an entry did. A status other than OK is the wire's error for the client, and then the entry
 // had no effect; what stops the member is told apart by `fatal`.
 struct ApplyResult {
@@ -48,6 +51,7 @@ struct ApplyResult {
     kTooOld,    // nobody can tell any more whether it was applied; it was not now
   };
   Named named = Named::kNone;
+  std::vector<ApplyResult> parts = {};  // of an entry with several puts, if somebody waits for them
 };
 
 // The error, fatal, of an entry that this version can't read.
@@ -77,10 +81,17 @@ class Applier {
   // and nothing has happened. Set the limit anew for each entry: an expiry lifts it.
   ApplyResult Apply(const v1::LogEntry& entry, bool want_response, storage::ApplyBatch& batch);
 
+  // The same for the puts of an entry. `head` is the entry without them, and is changed. Several
+  // puts lift the limit of work.
+  ApplyResult ApplyPuts(std::span<const PlainPut> puts, v1::LogEntry& head, bool want_response,
+                        storage::ApplyBatch& batch);
+
   // The lease changes since the last call, in order.
   std::vector<LeaseChange> TakeLeaseChanges() { return leases_.TakeChanges(); }
 
  private:
+  ApplyResult ApplyPut(const PlainPut& put, v1::LogEntry& head, bool want_response,
+                       storage::ApplyBatch& batch);
   absl::Status CheckRights(const v1::LogEntry& entry, storage::ApplyBatch& batch) const;
   ApplyResult Decide(const v1::LogEntry& entry, bool want_response, storage::ApplyBatch& batch);
   ApplyResult ApplyNamed(const v1::LogEntry& entry, bool want_response, storage::ApplyBatch& batch);
@@ -105,7 +116,8 @@ class Applier {
   LeaseBook leases_;
   // If false, the store has no ZooKeeper tree, and no write needs to be checked against it.
   bool may_have_tree_ = false;
-  bool is_awaited_ = false;  // A client of this member waits for the current entry.
+  bool is_awaited_ = false;              // A client of this member waits for the current entry.
+  const PlainPut* plain_put_ = nullptr;  // It has the value that the current entry lacks.
 };
 
 }  // namespace keelson::server

@@ -1,33 +1,15 @@
 #include "server/apply/likely_key.h"
 
-#include "base/bytes.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/keelson/entry.pb.h"
+#include "proto/keelson/zookeeper_keys.h"
+#include "server/apply/wire_field.h"
+#include "server/znodes/operation.h"
+#include "server/znodes/path.h"
 #include "server/znodes/protocol.h"
 
 namespace keelson::server {
 namespace {
-
-struct WireField {
-  uint64_t number = 0;
-  uint64_t value = 0;           // of a varint or a fixed64
-  std::string_view bytes = {};  // of a string or a message
-};
-
-// Takes the next field of a protobuf message. Returns false at its end or at damage.
-bool TakeField(std::string_view* message, WireField* field) {
-  constexpr uint64_t kVarint = 0, kFixed64 = 1, kBytes = 2;
-  uint64_t tag = 0;
-  if (!TakeVarint(message, &tag)) return false;
-  *field = {.number = tag >> 3};
-  if ((tag & 7) == kFixed64) return TakeLittle(message, &field->value);
-  if (!TakeVarint(message, &field->value)) return false;
-  if ((tag & 7) == kVarint) return true;
-  if ((tag & 7) != kBytes || field->value > message->size()) return false;
-  field->bytes = message->substr(0, field->value);
-  message->remove_prefix(field->value);
-  return true;
-}
 
 // The first field `number`; empty if it is not found.
 WireField FindField(std::string_view message, uint64_t number) {
@@ -54,14 +36,70 @@ std::optional<int64_t> ClosedSession(std::string_view entry) {
   return std::nullopt;
 }
 
+using KeyVisitor = absl::FunctionRef<void(std::string_view)>;
+
+// Ranges, puts and deletes have their key in the same field.
+void VisitKeyOf(std::string_view request, KeyVisitor visit) {
+  const std::string_view key = FieldOf(request, etcdserverpb::PutRequest::kKeyFieldNumber);
+  if (!key.empty()) visit(key);
+}
+
+void VisitKeysOfTxn(std::string_view txn, KeyVisitor visit) {
+  for (WireField field; TakeField(&txn, &field);) {
+    if (field.number == etcdserverpb::TxnRequest::kCompareFieldNumber)
+      visit(FieldOf(field.bytes, etcdserverpb::Compare::kKeyFieldNumber));
+    WireField op;
+    if (field.number == etcdserverpb::TxnRequest::kSuccessFieldNumber &&
+        TakeField(&field.bytes, &op) &&
+        op.number != etcdserverpb::RequestOp::kRequestTxnFieldNumber)
+      VisitKeyOf(op.bytes, visit);
+  }
+}
+
+void VisitKeysOfZnodes(std::string_view entry, KeyVisitor visit) {
+  using Writes = v1::ZooKeeperEntry::Writes;
+  std::string_view writes = FieldOf(entry, v1::ZooKeeperEntry::kWritesFieldNumber);
+  for (WireField field; TakeField(&writes, &field);) {
+    if (field.number != Writes::kWriteFieldNumber) continue;
+    // The number has the zigzag encoding, and only that of a close is negative.
+    const uint64_t zigzag = FindField(field.bytes, Writes::Write::kOpcodeFieldNumber).value;
+    const auto opcode = static_cast<zookeeper::OpCode>(zigzag / 2);
+    if (zigzag % 2 != 0 || !zookeeper::IsWrite(opcode)) continue;
+    const auto operations =
+        zookeeper::ParseWrite(opcode, FieldOf(field.bytes, Writes::Write::kBodyFieldNumber));
+    if (!operations) continue;
+    for (const zookeeper::Operation& operation : *operations) {
+      if (!zookeeper::IsValidPath(operation.path)) continue;
+      visit(zookeeper_keys::StatKey(operation.path));
+      if (operation.opcode != zookeeper::OpCode::kCheck)
+        visit(zookeeper_keys::DataKey(operation.path));
+    }
+  }
+}
+
 }  // namespace
 
+void ForEachLikelyKey(std::string_view entry, KeyVisitor visit) {
+  using Entry = v1::LogEntry;
+  for (WireField field; TakeField(&entry, &field);) {
+    if (field.number == Entry::kTxnFieldNumber) VisitKeysOfTxn(field.bytes, visit);
+    if (field.number == Entry::kZookeeperFieldNumber) VisitKeysOfZnodes(field.bytes, visit);
+    if (field.number == Entry::kPutFieldNumber || field.number == Entry::kPutsFieldNumber ||
+        field.number == Entry::kDeleteRangeFieldNumber)
+      VisitKeyOf(field.bytes, visit);
+  }
+}
+
 std::string_view LikelyKey(std::string_view entry) {
-  const std::string_view put = FieldOf(entry, v1::LogEntry::kPutFieldNumber);
-  if (!put.empty()) return FieldOf(put, etcdserverpb::PutRequest::kKeyFieldNumber);
-  const std::string_view txn = FieldOf(entry, v1::LogEntry::kTxnFieldNumber);
-  return FieldOf(FieldOf(txn, etcdserverpb::TxnRequest::kCompareFieldNumber),
-                 etcdserverpb::Compare::kKeyFieldNumber);
+  using Entry = v1::LogEntry;
+  for (WireField field; TakeField(&entry, &field);) {
+    if (field.number == Entry::kPutFieldNumber || field.number == Entry::kPutsFieldNumber)
+      return FieldOf(field.bytes, etcdserverpb::PutRequest::kKeyFieldNumber);
+    if (field.number != Entry::kTxnFieldNumber) continue;
+    return FieldOf(FieldOf(field.bytes, etcdserverpb::TxnRequest::kCompareFieldNumber),
+                   etcdserverpb::Compare::kKeyFieldNumber);
+  }
+  return {};
 }
 
 std::optional<int64_t> LikelyEndedLease(std::string_view entry) {

@@ -57,10 +57,9 @@ absl::Status Operations::CheckLease(int64_t lease) {
   return record->has_value() ? absl::OkStatus() : errors::LeaseNotFound();
 }
 
-absl::Status Operations::Put(const etcdserverpb::PutRequest& request,
+absl::Status Operations::Put(const etcdserverpb::PutRequest& request, std::string_view value,
                              etcdserverpb::PutResponse* response) {
   if (const auto status = CheckLease(request.lease()); !status.ok()) return status;
-  std::string_view value = request.value();
   int64_t lease = request.lease();
   KeyValuePtr old;
   if (request.ignore_value() || request.ignore_lease()) {
@@ -72,7 +71,7 @@ absl::Status Operations::Put(const etcdserverpb::PutRequest& request,
     if (request.ignore_lease()) lease = old->lease;
   }
   const auto result = batch_.Put(request.key(), value, lease);
-  if (!result.ok()) return result.status();
+  if (!result.ok() || response == nullptr) return result.status();
   response->mutable_header()->set_revision(batch_.revision());
   if (request.prev_kv() && result->prev != nullptr) {
     FillKeyValue(*result->prev, true, response->mutable_prev_kv());
@@ -166,7 +165,8 @@ absl::Status Operations::Run(const TxnRequest& request, const Path& path, size_t
     if (op.has_request_range()) {
       status = Range(op.request_range(), answer->mutable_response_range());
     } else if (op.has_request_put()) {
-      status = Put(op.request_put(), answer->mutable_response_put());
+      status = Put(op.request_put(), op.request_put().value(),
+                   want_pairs_ ? answer->mutable_response_put() : nullptr);
     } else if (op.has_request_delete_range()) {
       DeletedPairs pairs(answer->mutable_response_delete_range(), {});
       status = Delete(op.request_delete_range(), &pairs);

@@ -1,6 +1,7 @@
 // Transactions: compare on the state before, check the chosen path, then run it in order.
 #pragma once
 
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -33,7 +34,9 @@ class Operations {
 
   absl::Status Range(const etcdserverpb::RangeRequest& request,
                      etcdserverpb::RangeResponse* response);
-  absl::Status Put(const etcdserverpb::PutRequest& request, etcdserverpb::PutResponse* response);
+  // `value` stands for that of the request. `response` may be null.
+  absl::Status Put(const etcdserverpb::PutRequest& request, std::string_view value,
+                   etcdserverpb::PutResponse* response);
   absl::Status Delete(const etcdserverpb::DeleteRangeRequest& request, DeletedPairs* pairs);
   absl::Status Txn(const etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse* response);
 

@@ -20,6 +20,9 @@ int64_t ReadClock(clockid_t clock) {
 // Handlers between two looks at the clock while a turn gathers work.
 constexpr int kHandlersPerClockRead = 4;
 
+constexpr int kLonePolls = 32;
+constexpr uint64_t kTurnsPerPoll = 7;
+
 }  // namespace
 
 AsioLoop::AsioLoop(Options options)
@@ -99,17 +102,18 @@ void AsioLoop::Stop() {
 
 bool AsioLoop::BeginTurn() {
   if (std::exchange(stopping_, false)) return false;
-  WaitForWork();
+  const bool has_waited = WaitForWork();
   RunPosted();
   RunDueTimers();
-  RunReadyHandlers();
+  if (!has_waited || !SkipsPoll()) RunReadyHandlers();
   Stage("turn end");
   return true;
 }
 
 // Blocks only when nothing is posted. The clock is read by the first who asks after the wait: a
-// handler runs inside run_one, and must not see the time at which the loop fell asleep.
-void AsioLoop::WaitForWork() {
+// handler runs inside run_one, and must not see the time at which the loop fell asleep. Returns
+// whether it has waited, and so has run a handler.
+bool AsioLoop::WaitForWork() {
   ArmTimer();
   now_ = 0;
   wall_ms_ = 0;
@@ -119,13 +123,20 @@ void AsioLoop::WaitForWork() {
     asleep_ = posted_.empty();
     running_.swap(posted_);
   }
-  if (!running_.empty()) return;
+  if (!running_.empty()) return false;
   const Instant began{ReadClock(CLOCK_MONOTONIC)};
   if (!PollBriefly(began)) context_.run_one();
   busy_poll_.Waited(Now() - began);
   std::lock_guard lock(mutex_);
   asleep_ = false;
   running_.swap(posted_);
+  return true;
+}
+
+// While events come one by one, a look for further ones is a system call that only delays the
+// response. One turn in a few still looks, to notice when the load grows.
+bool AsioLoop::SkipsPoll() const {
+  return lone_polls_ == kLonePolls && turns_ % kTurnsPerPoll != 0;
 }
 
 // Returns whether a handler ran.
@@ -166,7 +177,9 @@ void AsioLoop::RunDueTimers() {
 void AsioLoop::RunReadyHandlers() {
   Stage("io");
   const int64_t end = stage_started_ + options_.turn_budget.count();
+  lone_polls_ = std::min(lone_polls_ + 1, kLonePolls);
   for (int n = 1; context_.poll_one() > 0; ++n) {
+    if (n > 2) lone_polls_ = 0;
     if (n % kHandlersPerClockRead == 0 && ReadClock(CLOCK_MONOTONIC) >= end) return;
   }
 }

@@ -79,7 +79,8 @@ class AsioLoop final : public Loop {
  private:
   using TimerKey = std::pair<int64_t, TimerId>;  // deadline, id
 
-  void WaitForWork();
+  bool WaitForWork();
+  bool SkipsPoll() const;
   bool PollBriefly(Instant began);
   void RunPosted();
   void RunDueTimers();
@@ -96,6 +97,7 @@ class AsioLoop final : public Loop {
   bool stopping_ = false;
   uint64_t turns_ = 0;
   BusyPoll busy_poll_;
+  int lone_polls_ = 0;  // polls in a row that have found at most two handlers
 
   asio::steady_timer wake_timer_;
   int64_t armed_for_ = INT64_MAX;  // what wake_timer_ waits for; MAX: it does not

@@ -97,7 +97,9 @@ ThreadRunner::ThreadRunner(Loop& loop, size_t read_threads)
           std::make_unique<LaneThread>(loop, "kvd-apply", false),
           std::make_unique<LaneThread>(loop, "kvd-json", false),
           std::make_unique<LaneThread>(loop, "kvd-password", true),
-          std::make_unique<LaneThread>(loop, "kvd-segments", false)} {}
+          std::make_unique<LaneThread>(loop, "kvd-segments", false),
+          std::make_unique<LaneThread>(loop, "kvd-fetch", false,
+                                       std::max<size_t>(read_threads, 1))} {}
 
 ThreadRunner::~ThreadRunner() { Stop(); }
 

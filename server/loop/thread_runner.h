@@ -41,7 +41,7 @@ class ThreadRunner final : public Runner {
   class LaneThread;
   LaneThread& ThreadOf(Lane lane) const;
 
-  std::array<std::unique_ptr<LaneThread>, 7> lanes_;
+  std::array<std::unique_ptr<LaneThread>, 8> lanes_;
 };
 
 }  // namespace keelson::server

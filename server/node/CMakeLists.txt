@@ -7,5 +7,6 @@ keelson_library(keelson_node
        proposals.cc raft_outbox.cc reads.cc recovery.cc repair_record.cc restore.cc slow_log.cc snapshot_receiver.cc snapshot_sender.cc
        space_policy.cc state_audit.cc state_check.cc state_piece.cc store_feed.cc store_health.cc store_keeper.cc store_repair.cc
        busy_members.cc forward_probe.cc peer_port.cc stall_detector.cc store_switch.cc write_intake.cc zookeeper_prefix.cc
+       key_fetcher.cc put_group.cc
   DEPS keelson_etcd_backup keelson_raft keelson_wal keelson_mvcc keelson_snapshot keelson_access keelson_apply keelson_lease
        keelson_watch keelson_logger keelson_proto absl::btree absl::flat_hash_map absl::statusor)

@@ -21,14 +21,22 @@ struct ApplyLoop::Delivery {
 bool ApplyLoop::MayApply() const {
   return !is_in_large_entry() && parts_.machine->has_work() && !parts_.feed.stopped() &&
          !parts_.store_switch.installing() && !parts_.keeper.spent() &&
-         !parts_.space.commit_has_no_room() && !parts_.space.StoreIsBehind();
+         !parts_.space.commit_has_no_room() && !parts_.space.StoreIsBehind() &&
+         fetcher_.ReadyAfter(parts_.machine->applied()) > 0;
+}
+
+void ApplyLoop::Expect(const std::vector<raft::Entry>& entries) {
+  if (!fetcher_.is_active() || entries.empty()) return;
+  if (parts_.feed.stopped() || parts_.store_switch.installing() || parts_.keeper.spent()) return;
+  fetcher_.Fetch(entries, parts_.machine->store().View());
 }
 
 void ApplyLoop::ApplySome() {
   if (!MayApply() || !parts_.space.SaveCommit()) return;
   const Instant begin = context_.Live();
   if (!parts_.machine->front_is_large()) {
-    auto slice = parts_.machine->ApplySlice(context_.options.apply);
+    auto slice = parts_.machine->ApplySlice(context_.options.apply,
+                                            fetcher_.ReadyAfter(parts_.machine->applied()));
     if (absl::IsResourceExhausted(slice.status())) return parts_.keeper.FoundSpent();
     if (!slice.ok()) return parts_.health.OnStoreFailed(slice.status());
     if (!slice->ids.empty()) Applied(*std::move(slice), begin);
@@ -249,6 +257,7 @@ void ApplyLoop::Announce(AppliedSlice& slice) {
 }
 
 void ApplyLoop::Conclude(AppliedSlice& slice, Instant begin, Instant end) {
+  fetcher_.NoteLookups(fetcher_.is_active() ? 0 : slice.changes.size(), slice.cold_reads);
   context_.times.store_commit.Add(slice.commit_took);
   context_.times.apply.Add(end - begin);
   if (context_.slow_log.IsSlow(end - begin)) {

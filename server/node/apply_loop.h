@@ -11,6 +11,7 @@
 #include "server/lease/lease_table.h"
 #include "server/node/apply_observers.h"
 #include "server/node/busy_members.h"
+#include "server/node/key_fetcher.h"
 #include "server/node/leadership.h"
 #include "server/node/lease_desk.h"
 #include "server/node/machine.h"
@@ -60,6 +61,8 @@ class ApplyLoop {
   // While a store takes the place of another one nothing is applied.
   bool MayApply() const;
   void ApplySome();
+  // The log begins to write these entries.
+  void Expect(const std::vector<raft::Entry>& entries);
   bool is_in_large_entry() const { return is_in_large_entry_; }
   // Whether entries of the log have waited long for their apply. Call it at every tick.
   bool WritesWaitLong(Instant now);
@@ -88,6 +91,7 @@ class ApplyLoop {
   NodeContext& context_;
   const Parts parts_;
   const std::function<void()> on_ready_;
+  KeyFetcher fetcher_{*context_.runner};
   bool is_in_large_entry_ = false;
   raft::Index awaited_;  // the end of the log at `awaited_since_`
   Instant awaited_since_;

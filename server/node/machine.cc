@@ -15,6 +15,7 @@
 #include "proto/keelson/entry.pb.h"
 #include "proto/keelson/zookeeper_keys.h"
 #include "server/apply/likely_key.h"
+#include "server/apply/plain_puts.h"
 #include "storage/mvcc/apply_batch.h"
 
 namespace keelson::server {
@@ -133,8 +134,9 @@ absl::StatusOr<bool> Machine::ApplyEntry(const raft::Entry& entry, storage::Appl
   alignas(8) std::array<char, 1024> room;
   google::protobuf::Arena arena(room.data(), room.size());
   v1::LogEntry& decoded = *v1::LogEntry::default_instance().New(&arena);
-  const std::string_view bytes = entry.bytes();
-  if (!Decode(bytes, &decoded)) {
+  PlainPuts plain;
+  const bool is_plain = ReadPlainPuts(entry.bytes(), &plain);
+  if (!Decode(is_plain ? plain.head : entry.bytes(), &decoded)) {
     return AtEntry(entry.index, UnknownEntry());
   }
   if (decoded.has_cluster_version() && decoded.cluster_version().version() > reads_) {
@@ -142,7 +144,9 @@ absl::StatusOr<bool> Machine::ApplyEntry(const raft::Entry& entry, storage::Appl
   }
   const bool ours = decoded.id().member() == self_.member && decoded.id().boot() == self_.boot;
   const int64_t compacted_before = batch.compact_revision();
-  ApplyResult result = applier_.Apply(decoded, ours, batch);
+  ApplyResult result = is_plain ? applier_.ApplyPuts(plain.puts, decoded, ours, batch)
+                                : applier_.Apply(decoded, ours, batch);
+  slice->requests += is_plain ? plain.puts.size() : 1;
   if (storage::IsTooMuchWork(result.status)) return false;
   if (result.fatal) return AtEntry(entry.index, result.status);
   if (batch.compact_revision() != compacted_before) slice->compacted = batch.compact_revision();
@@ -172,7 +176,7 @@ void Machine::NoteAccess(const v1::LogEntry& entry, raft::Index index, ApplyResu
   slice->logins.push_back({login.user(), token, login.revision()});
 }
 
-absl::StatusOr<AppliedSlice> Machine::ApplySlice(const SliceLimits& limits) {
+absl::StatusOr<AppliedSlice> Machine::ApplySlice(const SliceLimits& limits, size_t max_entries) {
   KEELSON_CHECK(has_work() && !front_is_large_, "there is something to apply");
   AppliedSlice slice;
   std::optional<std::string> configuration;
@@ -189,8 +193,8 @@ absl::StatusOr<AppliedSlice> Machine::ApplySlice(const SliceLimits& limits) {
     if (front_is_large_) break;
     slice.ids.push_back(entry.id());
     bytes += raft::EntryCost(entry);
-  } while (slice.ids.size() < std::min(queue_.size(), limits.entries) && bytes < limits.bytes &&
-           batch->work() < limits.work);
+  } while (slice.ids.size() < std::min({queue_.size(), limits.entries, max_entries}) &&
+           slice.requests < limits.entries && bytes < limits.bytes && batch->work() < limits.work);
   if (slice.ids.empty()) return slice;
   const uint64_t began = Micros();
   auto committed = batch->Commit(slice.ids.back(), std::move(configuration));
@@ -205,6 +209,7 @@ void Machine::Conclude(storage::CommitResult committed, AppliedSlice* slice) {
   slice->last = slice->ids.back().index;
   slice->changes = std::move(committed.changes);
   slice->spilled = committed.spilled;
+  slice->cold_reads = committed.cold_reads;
   slice->revision = committed.revision;
   slice->lease_changes = applier_.TakeLeaseChanges();
   for (const LeaseChange& change : slice->lease_changes) {

@@ -66,7 +66,9 @@ struct AppliedSlice {
   bool access_changed = false;       // users, roles, whether they count
   std::vector<CallerDesk::Login> logins;
   bool configuration_applied = false;
-  Duration commit_took{};  // of the write to the store
+  size_t requests = 0;      // An entry can have several.
+  uint64_t cold_reads = 0;  // See storage::CommitResult.
+  Duration commit_took{};   // of the write to the store
 };
 
 // What a lease counts towards the quota, in bytes.
@@ -96,7 +98,7 @@ class Machine {
   // On an error nothing leaves the queue, and the facts may be ahead of the store: only another
   // machine can go on from what the store has flushed. ResourceExhausted: the disk is full. Other
   // errors stop the member; Unimplemented: a newer version wrote the entry.
-  absl::StatusOr<AppliedSlice> ApplySlice(const SliceLimits& limits);
+  absl::StatusOr<AppliedSlice> ApplySlice(const SliceLimits& limits, size_t max_entries = SIZE_MAX);
 
   // The next entry is large; its turn comes with StartLarge.
   bool front_is_large() const { return front_is_large_; }

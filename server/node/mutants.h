@@ -68,4 +68,11 @@ inline constexpr bool kMutantRepairSkipsLog = true;
 KEELSON_DEFINE_MUTANT(kMutantRepairSkipsLog, "REPAIR_SKIPS_LOG");
 #endif
 
+// Two puts of one entry get each other's responses.
+#ifdef KEELSON_MUTANT_GROUP_ANSWERS_SWAPPED
+inline constexpr bool kMutantGroupAnswersSwapped = true;
+#else
+KEELSON_DEFINE_MUTANT(kMutantGroupAnswersSwapped, "GROUP_ANSWERS_SWAPPED");
+#endif
+
 }  // namespace keelson::server

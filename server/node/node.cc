@@ -54,6 +54,7 @@ void Node::Impl::Stop(const absl::Status& status) {
   context.loop->Cancel(tick_timer_);
   outbox->Stop();
   store_switch->Stop();
+  writes->CloseGroup();
   proposals->FailAll(status);
   reads->FailAll(status);
   revision_waits.FailAll(status);

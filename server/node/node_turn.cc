@@ -12,6 +12,7 @@ void Node::Impl::EndTurn() {
   if (context.stopped || !started_) return;
   if (std::exchange(heartbeat_came_, false)) TickAlong();
   if (context.stopped) return;
+  writes->CloseGroup();
   if (proposals->has_waiting()) writes->SendWrites();
   reads->Ask([this](uint64_t round) { core->RequestRead(round); });
   Pump();
@@ -59,6 +60,7 @@ void Node::Impl::TakeReady(raft::Ready ready) {
   outbox->SendRaft(std::move(ready.messages));
   if (ready.persist) {
     if (core->IsLeader()) leases->OnAppended(ready.persist->entries);
+    applier->Expect(ready.persist->entries);
     journal->Add(*std::move(ready.persist), std::move(ready.messages_after_persist));
   } else {
     KEELSON_CHECK(ready.messages_after_persist.empty(), "such messages come with a batch");

@@ -16,13 +16,16 @@ ApplyResult Failure(const absl::Status& status) {
 
 }  // namespace
 
-void Proposals::Add(uint64_t sequence, Payload payload, Done done, Instant now, bool urgent) {
+void Proposals::Add(uint64_t sequence, Payload payload, Done done, Instant now, bool urgent,
+                    size_t writes) {
   Pending& pending = pending_.Add(sequence);
   bytes_ += payload->size();
   pending.payload = std::move(payload);
   pending.done = std::move(done);
   pending.since = now;
   pending.urgent = urgent;
+  pending.writes = writes;
+  writes_ += writes;
   waiting_.insert(sequence);
 }
 
@@ -85,7 +88,7 @@ void Proposals::LeaveLine(uint64_t sequence, const Attempt& attempt, Instant now
   pending.held_back = false;
   pending.sent = now;
   if (attempt.sent == Sent::kRefused) {
-    ++failed_total_;
+    failed_total_ += pending.writes;
     Finish(sequence, Failure(attempt.refusal));
   } else if (attempt.sent == Sent::kAppended) {
     SetState(pending, State::kAppended);
@@ -114,7 +117,7 @@ void Proposals::Refused(uint64_t sequence, raft::Term term, const absl::Status& 
     return;
   }
   if (final_error.ok()) return BackToWaiting(sequence);
-  ++failed_total_;
+  failed_total_ += found->writes;
   Finish(sequence, Failure(final_error));
 }
 
@@ -174,6 +177,7 @@ void Proposals::Finish(uint64_t sequence, ApplyResult result) {
     (pending->held_back ? HeldLine(*pending) : waiting_).erase(sequence);
   }
   SetState(*pending, State::kWaiting);
+  writes_ -= pending->writes;
   bytes_ -= pending->payload->size();
   pending->done(std::move(result));
 }
@@ -198,7 +202,7 @@ void Proposals::Expire(Instant now, Instant leaderless_since) {
                    [&](uint64_t sequence, const Pending& pending) {
                      const absl::Status error = error_of(pending);
                      KEELSON_CHECK(!error.ok(), "the end of one proposal does not revive another");
-                     ++failed_total_;
+                     failed_total_ += pending.writes;
                      TellIfSlow(pending, {.committed = {}, .began = {}, .ended = now}, error);
                      Finish(sequence, Failure(error));
                    });

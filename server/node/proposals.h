@@ -98,8 +98,9 @@ class Proposals {
 
   // The next sequence number; it goes into the payload's ProposalId.
   uint64_t NextSequence() { return pending_.NextSequence(); }
-  // `urgent`: not to be held back.
-  void Add(uint64_t sequence, Payload payload, Done done, Instant now, bool urgent = false);
+  // `urgent`: not to be held back. `writes`: as how many it counts.
+  void Add(uint64_t sequence, Payload payload, Done done, Instant now, bool urgent = false,
+           size_t writes = 1);
   bool IsUrgent(uint64_t sequence) const { return pending_.at(sequence).urgent; }
 
   // A leader surely did not append it, as it was sent for `term`.
@@ -124,7 +125,7 @@ class Proposals {
   // Ends every proposal (shutdown).
   void FailAll(const absl::Status& status);
 
-  size_t size() const { return pending_.size(); }
+  size_t size() const { return writes_; }
   size_t bytes() const { return bytes_; }  // of all payloads
   // Of those that are appended or forwarded.
   const WriteBytes& sent() const { return sent_; }
@@ -148,6 +149,7 @@ class Proposals {
     bool log_skipped = false;  // since it was sent
     bool held_back = false;    // while kWaiting
     bool urgent = false;
+    size_t writes = 1;
   };
   // Waiting ones in order of arrival; sequence numbers are that order.
   using Line = absl::btree_set<uint64_t>;
@@ -167,6 +169,7 @@ class Proposals {
   uint64_t failed_total_ = 0;
   raft::Term applied_term_;
   LeaderQuestions<Pending> pending_;
+  size_t writes_ = 0;
   size_t bytes_ = 0;
   WriteBytes sent_;
   Line waiting_;

@@ -104,7 +104,10 @@ std::string Describe(const v1::LogEntry& entry) {
 std::string DescribeEntry(std::string_view bytes) {
   v1::LogEntry entry;
   if (!entry.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return "unknown";
-  return Describe(entry);
+  if (entry.puts().empty()) return Describe(entry);
+  *entry.mutable_put() = entry.puts(0);
+  if (entry.puts_size() == 1) return Describe(entry);
+  return absl::StrCat(Describe(entry), " and ", entry.puts_size() - 1, " more");
 }
 
 void SlowLog::Write(const WriteTimes& times, std::string_view entry, const absl::Status& outcome) {

@@ -6,8 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "google/protobuf/io/coded_stream.h"
-#include "google/protobuf/io/zero_copy_stream_impl_lite.h"
 #include "proto/keelson/entry.pb.h"
 #include "raft/refusal.h"
 #include "server/access/auth_errors.h"
@@ -15,6 +13,7 @@
 #include "server/apply/request_errors.h"
 #include "server/node/log_caller.h"
 #include "server/node/zookeeper_prefix.h"
+#include "server/watch/wire.h"
 
 namespace keelson::server {
 namespace {
@@ -35,6 +34,11 @@ std::string EncodeCaller(const Caller* asked_by) {
   return caller.SerializeAsString();
 }
 
+void AppendMessage(uint32_t field, const google::protobuf::Message& message, std::string* out) {
+  wire::AppendLength(field, message.ByteSizeLong(), out);
+  message.AppendToString(out);
+}
+
 // What members say of themselves must get through under load; there is little of it.
 bool IsOfClients(WriteKind kind) {
   return kind != WriteKind::kAlarm && kind != WriteKind::kMemberAttributes &&
@@ -43,8 +47,8 @@ bool IsOfClients(WriteKind kind) {
 
 }  // namespace
 
-void WriteIntake::Write(WriteKind kind, std::string_view request, Node::WriteDone done,
-                        const Asker& asker) {
+absl::Status WriteIntake::Check(WriteKind kind, std::string_view request,
+                                const Asker& asker) const {
   absl::Status refusal;
   if (context_.stopped) {
     refusal = errors::Stopped();
@@ -67,14 +71,41 @@ void WriteIntake::Write(WriteKind kind, std::string_view request, Node::WriteDon
   } else if (IsOfClients(kind) && !MayWait(kind, request.size())) {
     refusal = errors::TooManyRequests();
   }
-  if (!refusal.ok()) {
+  return refusal;
+}
+
+void WriteIntake::Write(WriteKind kind, std::string_view request, Node::WriteDone done,
+                        const Asker& asker) {
+  if (const absl::Status refusal = Check(kind, request, asker); !refusal.ok()) {
     ApplyResult result;
     result.status = refusal;
     return done(std::move(result));
   }
+  if (MayShareEntry(kind, request, asker)) {
+    if (!group_.HasRoomFor(*asker.caller, request)) CloseGroup();
+    return group_.Add(*asker.caller, request, std::move(done));
+  }
+  CloseGroup();  // Writes enter the log in the order of their arrival.
   const uint64_t sequence = parts_.proposals.NextSequence();
   parts_.proposals.Add(sequence, EncodeEntry(sequence, kind, request, asker), std::move(done),
                        context_.loop->Now(), /*urgent=*/!IsOfClients(kind));
+}
+
+bool WriteIntake::MayShareEntry(WriteKind kind, std::string_view request,
+                                const Asker& asker) const {
+  return kind == WriteKind::kPut && asker.caller != nullptr && asker.id == nullptr &&
+         parts_.machine->facts().version() >= kPutGroupsVersion &&
+         group_.Admits(*asker.caller, request);
+}
+
+void WriteIntake::CloseGroup() {
+  const size_t puts = group_.size();
+  if (puts == 0) return;
+  const uint64_t sequence = parts_.proposals.NextSequence();
+  auto payload = EncodeHead(sequence, {.caller = &group_.caller()}, group_.fields().size());
+  payload->append(group_.fields());
+  parts_.proposals.Add(sequence, std::move(payload), group_.TakeDone(), context_.loop->Now(),
+                       /*urgent=*/false, puts);
 }
 
 void WriteIntake::SendWrites() {
@@ -136,7 +167,13 @@ void WriteIntake::TellIfSlowedDown(Instant now) {
 std::shared_ptr<const std::string> WriteIntake::EncodeEntry(uint64_t sequence, WriteKind kind,
                                                             std::string_view request,
                                                             const Asker& asker) const {
-  using google::protobuf::io::CodedOutputStream;
+  auto payload = EncodeHead(sequence, asker, request.size());
+  wire::AppendBytes(static_cast<uint32_t>(kind), request, payload.get());
+  return payload;
+}
+
+std::shared_ptr<std::string> WriteIntake::EncodeHead(uint64_t sequence, const Asker& asker,
+                                                     size_t request_bytes) const {
   v1::ProposalId id;
   id.set_member(context_.identity.member.value());
   id.set_boot(context_.boot_id);
@@ -144,39 +181,24 @@ std::shared_ptr<const std::string> WriteIntake::EncodeEntry(uint64_t sequence, W
   auto payload = std::make_shared<std::string>();
   const RequestId* const name = asker.id;
   const std::string caller = EncodeCaller(asker.caller);
-  payload->reserve(request.size() + 56 + caller.size() +
+  payload->reserve(request_bytes + 56 + caller.size() +
                    (name == nullptr ? 0 : name->text.size() + 32));
-  google::protobuf::io::StringOutputStream stream(payload.get());
-  CodedOutputStream out(&stream);
   // If the leader appends the entry in this turn, it need not copy it to add the time.
-  if (parts_.core.IsLeader()) out.WriteString(parts_.cluster_clock.EncodedNow());
-  constexpr uint32_t kLengthDelimited = 2;
-  out.WriteTag(v1::LogEntry::kIdFieldNumber << 3 | kLengthDelimited);
-  out.WriteVarint32(static_cast<uint32_t>(id.ByteSizeLong()));
-  id.SerializeWithCachedSizes(&out);
+  if (parts_.core.IsLeader()) payload->append(parts_.cluster_clock.EncodedNow());
+  AppendMessage(v1::LogEntry::kIdFieldNumber, id, payload.get());
   if (name != nullptr) {
     v1::RequestId named;
     named.set_id(name->text);
     named.set_position(name->position);
     named.set_digest(name->digest);
-    out.WriteTag(v1::LogEntry::kRequestIdFieldNumber << 3 | kLengthDelimited);
-    out.WriteVarint32(static_cast<uint32_t>(named.ByteSizeLong()));
-    named.SerializeWithCachedSizes(&out);
+    AppendMessage(v1::LogEntry::kRequestIdFieldNumber, named, payload.get());
   }
-  if (!caller.empty()) {
-    out.WriteTag(v1::LogEntry::kCallerFieldNumber << 3 | kLengthDelimited);
-    out.WriteVarint32(static_cast<uint32_t>(caller.size()));
-    out.WriteString(caller);
-  }
-  out.WriteTag(static_cast<uint32_t>(kind) << 3 | kLengthDelimited);
-  out.WriteVarint32(static_cast<uint32_t>(request.size()));
-  out.WriteRaw(request.data(), static_cast<int>(request.size()));
-  out.Trim();
+  if (!caller.empty()) wire::AppendBytes(v1::LogEntry::kCallerFieldNumber, caller, payload.get());
   return payload;
 }
 
 bool WriteIntake::MayWait(WriteKind kind, size_t bytes) const {
-  if (parts_.proposals.size() >= context_.options.max_pending_writes) return false;
+  if (parts_.proposals.size() + group_.size() >= context_.options.max_pending_writes) return false;
   // What gives room back is never refused for want of room.
   if (kind == WriteKind::kDeleteRange || kind == WriteKind::kCompact) return true;
   return context_.write_limits.MayWait(bytes, parts_.proposals.bytes());

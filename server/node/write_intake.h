@@ -12,6 +12,7 @@
 #include "server/node/machine.h"
 #include "server/node/node_context.h"
 #include "server/node/proposals.h"
+#include "server/node/put_group.h"
 #include "server/node/raft_outbox.h"
 #include "server/node/space_policy.h"
 #include "server/node/store_feed.h"
@@ -42,6 +43,8 @@ class WriteIntake {
 
   void Write(WriteKind kind, std::string_view request, Node::WriteDone done,
              const Asker& asker = {});
+  // Makes a proposal of the puts that have gathered.
+  void CloseGroup();
   void SendWrites();
   void OnForward(raft::NodeId from, const ForwardProposal& forward);
   bool ProposeExpiry(const std::vector<int64_t>& ids);
@@ -49,6 +52,11 @@ class WriteIntake {
   void TellIfSlowedDown(Instant now);
 
  private:
+  absl::Status Check(WriteKind kind, std::string_view request, const Asker& asker) const;
+  bool MayShareEntry(WriteKind kind, std::string_view request, const Asker& asker) const;
+  // The fields of an entry before its request, with room for `request_bytes` more.
+  std::shared_ptr<std::string> EncodeHead(uint64_t sequence, const Asker& asker,
+                                          size_t request_bytes) const;
   std::shared_ptr<const std::string> EncodeEntry(uint64_t sequence, WriteKind kind,
                                                  std::string_view request,
                                                  const Asker& asker = {}) const;
@@ -60,6 +68,7 @@ class WriteIntake {
 
   NodeContext& context_;
   const Parts parts_;
+  PutGroup group_{context_.options.thresholds.puts_in_an_entry, context_.write_limits.large / 2};
   std::optional<Instant> slowed_told_;  // The last warning that writes wait for the store.
 };
 

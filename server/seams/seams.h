@@ -66,6 +66,7 @@ class Runner {
     kJson,      // large messages from and into JSON: others' reads don't wait behind them
     kPassword,  // hashes of passwords, slow on purpose
     kSegments,  // spare segments of the log, which must not wait behind a flush
+    kFetch,     // keys that entries will need, which must not wait behind long reads
   };
 
   virtual ~Runner() = default;

@@ -34,7 +34,7 @@ uint64_t KeyTable::Hash(std::string_view key) const {
 
 // The first loop fetches all slots side by side, and the second all versions.
 void KeyTable::Prefetch(std::span<const std::string_view> keys) {
-  absl::InlinedVector<uint64_t, 32> hashes;
+  absl::InlinedVector<uint64_t, 64> hashes;
   for (const std::string_view key : keys) {
     Shard& shard = ShardOf(hashes.emplace_back(Hash(key)));
     const std::lock_guard lock(shard.mutex);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/container/inlined_vector.h"
 #include "base/try.h"
 
 namespace keelson::storage {
@@ -92,6 +93,10 @@ absl::Status MergedScan::FillPage() {
   page_.resize(std::min<size_t>(end - page_.begin(), page_size_));
   page_size_ = page_.size() < page_size_ ? 0 : std::min(2 * page_size_, kMaxPageSize);
   std::reverse(page_.begin(), page_.end());
+  if (family_ != kLatest) return absl::OkStatus();
+  absl::InlinedVector<std::string_view, kMaxPageSize> keys;
+  for (const BufferedRecord& record : page_) keys.push_back(record.key);
+  reader_.buffer_->Prefetch(keys);
   return absl::OkStatus();
 }
 

@@ -23,6 +23,7 @@ class ViewState : public ReadView {
   int64_t revision() const override { return state_.revision; }
   int64_t compact_revision() const override { return state_.compact_revision; }
   absl::StatusOr<KeyValuePtr> Get(std::string_view key, int64_t revision) const override;
+  bool Fetch(std::string_view key) const override;
   absl::StatusOr<std::unique_ptr<RangeCursor>> Range(KeyRange range,
                                                      RangeOptions options) const override;
   absl::StatusOr<int64_t> Count(const KeyRange& range) const override;

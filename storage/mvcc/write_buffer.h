@@ -75,7 +75,6 @@ class WriteBuffer {
 
   // --- the writer ---
   const Generation& active() const { return *active_; }
-  void Prefetch(std::span<const std::string_view> keys) { table_.Prefetch(keys); }
   // `is_new`: neither the files nor the buffer have a pair of this key.
   void Add(BufferedChange change, bool is_new);
   // Adds a version without a history. It cannot be taken back.
@@ -97,6 +96,7 @@ class WriteBuffer {
   void Flushed();
 
   // --- readers ---
+  void Prefetch(std::span<const std::string_view> keys) { table_.Prefetch(keys); }
   // Grows before anything leaves the buffer. What was read from the files at an older count may
   // be outdated, even if the buffer knows nothing newer.
   uint64_t flushes() const { return flushes_.load(); }

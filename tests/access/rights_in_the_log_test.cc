@@ -103,6 +103,16 @@ TEST_F(RightsInTheLogTest, RightIsThatOfTheEntrysPlaceInTheLog) {
   EXPECT_EQ(Apply(on_its_way), errors::PermissionDenied());
 }
 
+TEST_F(RightsInTheLogTest, EachPutOfAnEntryNeedsItsOwnPermission) {
+  LogEntry entry = By("ann");
+  for (const char* key : {"/a/1", "/b/1", "/a/2"}) entry.add_puts()->set_key(key);
+  const ApplyResult result = machine_.ApplyEntry(entry);
+  ASSERT_EQ(result.parts.size(), 3);
+  EXPECT_EQ(result.parts[0].status, absl::OkStatus());
+  EXPECT_EQ(result.parts[1].status, errors::PermissionDenied());
+  EXPECT_EQ(result.parts[2].status, absl::OkStatus());
+}
+
 TEST_F(RightsInTheLogTest, NewPasswordEndsWhatWasAskedWithTheOldOne) {
   LogEntry on_its_way = By("ann");
   on_its_way.mutable_put()->set_key("/a/1");

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "proto/keelson/entry.pb.h"
+#include "proto/keelson/zookeeper_keys.h"
 
 namespace keelson::server {
 namespace {
@@ -29,6 +30,26 @@ TEST(LikelyKey, AnEntryThatIsCutOffHasNone) {
   for (size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_EQ(LikelyKey(bytes.substr(0, size)), "") << size;
   }
+}
+
+TEST(LikelyKey, AllKeysOfPutsTransactionsAndZnodesAreFetched) {
+  v1::LogEntry entry;
+  const auto keys = [&entry] {
+    std::string all;
+    ForEachLikelyKey(entry.SerializeAsString(),
+                     [&all](std::string_view key) { all.append(key) += ' '; });
+    entry.Clear();
+    return all;
+  };
+  for (const char* key : {"a", "b"}) entry.add_puts()->set_key(key);
+  EXPECT_EQ(keys(), "a b ");
+  entry.mutable_txn()->add_compare()->set_key("compared");
+  entry.mutable_txn()->add_success()->mutable_request_delete_range()->set_key("deleted");
+  EXPECT_EQ(keys(), "compared deleted ");
+  auto* const remove = entry.mutable_zookeeper()->mutable_writes()->add_write();
+  remove->set_opcode(2);
+  remove->set_body(std::string("\0\0\0\2/z\0\0\0\0", 10));
+  EXPECT_EQ(keys(), zookeeper_keys::StatKey("/z") + " /zookeeper/data/z ");
 }
 
 TEST(LikelyEndedLease, IsThatOfARevokeOrOfAClosedSession) {

@@ -1,6 +1,7 @@
 #include "tests/apply/state_machine.h"
 
 #include "base/check.h"
+#include "server/apply/plain_puts.h"
 #include "storage/mvcc/apply_batch.h"
 
 namespace keelson::server {
@@ -43,7 +44,13 @@ void StateMachine::Reopen() {
 ApplyResult StateMachine::ApplyEntry(const v1::LogEntry& entry,
                                      std::vector<storage::Change>* changes, bool want_response) {
   auto batch = store_->NewBatch();
-  ApplyResult result = applier_.Apply(entry, want_response, *batch);
+  const std::string bytes = entry.SerializeAsString();
+  PlainPuts plain;
+  v1::LogEntry head;
+  const bool is_plain =
+      ReadPlainPuts(bytes, &plain) && head.ParseFromString(std::string(plain.head));
+  ApplyResult result = is_plain ? applier_.ApplyPuts(plain.puts, head, want_response, *batch)
+                                : applier_.Apply(entry, want_response, *batch);
   auto committed = batch->Commit({raft::Term(1), store_->applied().index.Next()});
   KEELSON_CHECK(committed.ok(), "a disk in memory takes a commit");
   if (changes != nullptr) *changes = std::move(committed->changes);

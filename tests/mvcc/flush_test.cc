@@ -15,7 +15,8 @@ class BeforeFlush {
     EXPECT_EQ(store.Flush(), absl::OkStatus());
     old_hash_ = store.Hash().hash;
     store.PutMany("k", 200, "new");
-    store.Put("leased", "v", 7);
+    store.KeepLargeValuesApart();
+    store.Put("leased", std::string(store.options().large_value_bytes, 'v'), 7);
     const auto batch = store->NewBatch();
     batch->PutLease(7, "lease");
     batch->PutMeta("name", "value");

@@ -37,6 +37,7 @@ class World {
           RunJob(StartFlush());
           break;
         case 1:
+          store_->SetShortOfRoom(random_() % 2 == 0);
           RunJob(store_->StartDropHistory());
           break;
         case 2:
@@ -84,6 +85,7 @@ class World {
     options.gap_records = 1 + random_() % 3;
     options.gap_bytes = uint64_t{1024} << random_() % 10;
     options.spill_bytes = 1 + random_() % 5000;
+    options.large_value_bytes = 1 + random_() % (2 * static_cast<uint64_t>(space_.max_value));
     if (random_() % 2 == 0) options.recent_bytes = 4 << 10;
     auto store = MvccStore::Open(options);
     ASSERT_TRUE(store.ok()) << store.status();
@@ -116,6 +118,7 @@ class World {
 
   void ApplyRandom() {
     auto batch = store_->NewBatch();
+    if (log_.size() > 200) batch->KeepLargeValuesApart();
     const uint64_t requests = 1 + random_() % 30;
     const Model before = model_;
     for (uint64_t i = 0; i < requests; ++i) {

@@ -72,6 +72,12 @@ int64_t StoreHarness::PutMany(const std::string& prefix, int count, const std::s
   return store_->revision();
 }
 
+void StoreHarness::KeepLargeValuesApart() {
+  const auto batch = store_->NewBatch();
+  batch->KeepLargeValuesApart();
+  EXPECT_TRUE(batch->Commit(store_->applied()).ok());
+}
+
 absl::Status StoreHarness::Flush() {
   auto job = store_->StartFlush();
   if (!job.ok()) return job.status();

@@ -51,6 +51,8 @@ class StoreHarness {
   // `count` puts of "<prefix><i>", one revision each, in one commit.
   int64_t PutMany(const std::string& prefix, int count, const std::string& value);
 
+  void KeepLargeValuesApart();
+
   absl::Status Flush();
   // Flush, drop what may go, and every compaction that RocksDB asks for.
   void Settle();

@@ -81,11 +81,13 @@ class Writer {
     options.compact_at_l0_files = 2;
     options.count_bucket_keys = 16;
     options.recent_bytes = 16 << 10;
+    options.large_value_bytes = 7;  // from "at 1000" on
     store_ = MvccStore::Open(options).value();
   }
 
   void Commit() {
     auto batch = store_->NewBatch();
+    batch->KeepLargeValuesApart();
     for (int i = 0; i < kPutsPerCommit; ++i) {
       batch->BeginRequest();
       const std::string key = absl::StrCat("k", random_() % kKeys);

@@ -27,7 +27,7 @@ struct KvHabits {
   static KvHabits DrawReader(Dice& dice);
 };
 
-// One client that always has one operation under way, against a member of its choice.
+// One client that always has one operation or a few puts under way, against a member of its choice.
 class KvClient {
  public:
   KvClient(SimCluster& cluster, int number, const KvHabits& habits)
@@ -58,6 +58,7 @@ class KvClient {
             OperationPtr operation, std::function<void(const std::string&)> on_answer);
   void End(const OperationPtr& operation, const absl::Status& status);
   void Put(SimMember& member);
+  void PutSeveral(SimMember& member);
   void Delete(SimMember& member);
   void Transact(SimMember& member);
   void Read(SimMember& member, bool serializable);
@@ -70,6 +71,7 @@ class KvClient {
   SimCluster& cluster_;
   const int number_;
   const KvHabits habits_;
+  uint64_t further_puts_ = 0;  // that are under way beside the first
   bool stopped_ = false;
   uint64_t operations_ = 0;
   uint64_t values_ = 0;

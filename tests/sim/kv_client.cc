@@ -59,6 +59,10 @@ KvHabits KvHabits::DrawReader(Dice& dice) {
 void KvClient::Start() { NextSoon(); }
 
 void KvClient::NextSoon() {
+  if (further_puts_ > 0) {
+    --further_puts_;
+    return;
+  }
   const Duration pause = cluster_.dice().Between(Duration(0), habits_.pause);
   cluster_.world().After(pause, [this] { Next(); });
 }
@@ -89,7 +93,7 @@ void KvClient::Next() {
     choice -= drawn ? 0 : share;
     return drawn;
   };
-  if (is(h.put)) return Put(member);
+  if (is(h.put)) return cluster_.dice().OneIn(6) ? PutSeveral(member) : Put(member);
   if (is(h.erase)) return Delete(member);
   if (is(h.transact)) return Transact(member);
   if (is(h.read)) return Read(member, false);
@@ -160,6 +164,15 @@ void KvClient::Put(SimMember& member) {
          truth.Acknowledge(revision);
          if (cluster_.SomeRefuseGrowth()) cluster_.Count("puts while a disk was full");
        });
+}
+
+// Such puts share an entry of the log.
+void KvClient::PutSeveral(SimMember& member) {
+  const uint64_t puts = 2 + cluster_.dice().Below(3);
+  further_puts_ = puts - 1;
+  member.ReceiveTogether([&] {
+    for (uint64_t i = 0; i < puts; ++i) Put(member);
+  });
 }
 
 void KvClient::Delete(SimMember& member) {

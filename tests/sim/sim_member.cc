@@ -260,7 +260,18 @@ std::shared_ptr<SimConnection> SimMember::ConnectToZooKeeperPort(SimConnection::
 
 void SimMember::Receive(std::function<void()> task) {
   if (process_ == nullptr) return;
+  if (together_ != nullptr) return together_->push_back(std::move(task));
   process_->loop.TurnAt(world_.now(), std::move(task), SimLoop::Source::kClients);
+}
+
+void SimMember::ReceiveTogether(const std::function<void()>& send) {
+  std::vector<std::function<void()>> tasks;
+  together_ = &tasks;
+  send();
+  together_ = nullptr;
+  Receive([tasks = std::move(tasks)] {
+    for (const auto& task : tasks) task();
+  });
 }
 
 }  // namespace keelson::sim

@@ -93,6 +93,8 @@ class SimMember {
   // Runs `task`, in which clients use open calls, as a turn of the process. Does nothing if the
   // process is down.
   void Receive(std::function<void()> task);
+  // All calls that `send` makes arrive in the same turn.
+  void ReceiveTogether(const std::function<void()>& send);
   // How late a client hears of an answer.
   static constexpr Duration kOnTheWay = std::chrono::microseconds(20);
   // How wrong the rate of a machine's clock may be: what Freshness::kDriftDivisor allows.
@@ -123,6 +125,7 @@ class SimMember {
 
   World& world_;
   SimNetwork& network_;
+  std::vector<std::function<void()>>* together_ = nullptr;
   server::NodeOptions options_;
   server::zookeeper::Options zookeeper_options_{.min_session_timeout = std::chrono::seconds(1)};
   std::optional<server::BudgetOptions> budget_options_;

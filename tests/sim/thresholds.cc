@@ -67,6 +67,7 @@ void ShrinkNode(const Shrinker& shrink, server::NodeOptions& node) {
   shrink(thresholds.many_changes, 1, 8);
   shrink(thresholds.leases_per_entry, 1, 3);
   shrink(thresholds.kept_range_bytes, 1, 4096);
+  shrink(thresholds.puts_in_an_entry, 2, 3);
   shrink(thresholds.gets_in_a_batch, 1, 3);
   shrink(thresholds.max_gets_on_lane, 1, 3);
   shrink(thresholds.verify_bytes, 1, 16384);

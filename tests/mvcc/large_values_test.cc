@@ -1,0 +1,174 @@
+// Large values are written once, and their room comes back when nothing needs them any more.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <random>
+
+#include "absl/strings/str_cat.h"
+#include "tests/mvcc/requests.h"
+#include "tests/mvcc/store_harness.h"
+
+namespace keelson::storage {
+namespace {
+
+class LargeValuesTest : public ::testing::Test {
+ protected:
+  static constexpr uint64_t kBytes = 6000;
+  static constexpr int kKeys = 200;
+
+  LargeValuesTest() {
+    store_.options().file_bytes = 1 << 20;
+    store_.options().recent_bytes = 0;
+    store_.Open();
+    store_.KeepLargeValuesApart();
+  }
+
+  // Compression cannot hide a second copy of it.
+  static std::string ValueOf(int key, int round) {
+    std::minstd_rand random(1 + key + kKeys * round);
+    std::string value(kBytes, '\0');
+    for (char& byte : value) byte = static_cast<char>(random());
+    return value;
+  }
+  static std::string KeyOf(int key) { return absl::StrCat("k", key); }
+
+  // Writes the first `of_ten` of every ten keys, and returns the revision.
+  int64_t Write(int round, int of_ten = 10) {
+    for (int key = 0; key < kKeys; ++key) {
+      if (key % 10 < of_ten) store_.Put(KeyOf(key), ValueOf(key, round));
+    }
+    store_.Settle();
+    return store_->revision();
+  }
+  void CompactAll() {
+    store_.Compact(store_.Put("small", "value"));
+    store_.Settle();
+  }
+  uint64_t values_on_disk() { return store_->disk_bytes() / kBytes; }
+  uint64_t reads() {
+    return store_.disk().counters().operations[static_cast<size_t>(DiskOp::kRead)];
+  }
+
+  StoreHarness store_;
+};
+
+TEST_F(LargeValuesTest, OverwritesAndCompactionsOfRocksDbDoNotWriteAValueAgain) {
+  const uint64_t before = store_.disk().counters().bytes_written;
+  const int64_t first = Write(0);
+  for (int round = 1; round < 8; ++round) Write(round);
+  EXPECT_LT(store_.disk().counters().bytes_written - before, kBytes * 8 * kKeys * 11 / 10);
+  store_.PowerLoss();
+  EXPECT_EQ(store_.Value("k7", first), ValueOf(7, 0));
+  EXPECT_EQ(store_.Value("k7"), ValueOf(7, 7));
+}
+
+TEST_F(LargeValuesTest, ACompactionFreesTheOverwrittenValuesAndKeepsTheOthers) {
+  Write(0);
+  for (int round = 1; round < 4; ++round) Write(round, 9);
+  CompactAll();
+  EXPECT_LT(values_on_disk(), kKeys + 20);
+  for (int key = 0; key < kKeys; ++key)
+    ASSERT_EQ(store_.Value(KeyOf(key)), ValueOf(key, key % 10 < 9 ? 3 : 0)) << key;
+}
+
+TEST_F(LargeValuesTest, AViewKeepsTheValuesOfDeletedKeysUntilItEnds) {
+  Write(0);
+  ReadViewPtr view = store_->View();
+  store_.DeleteRange(KeyRange::All());
+  CompactAll();
+  EXPECT_EQ(view->Get("k7").value()->value, ValueOf(7, 0));
+  view = nullptr;
+  store_.Settle();
+  EXPECT_LT(values_on_disk(), 5);
+}
+
+TEST_F(LargeValuesTest, AFewDeadValuesAreFreedOnlyWhenTheDiskIsShortOfRoom) {
+  Write(0);
+  Write(1, 2);
+  CompactAll();
+  EXPECT_GE(values_on_disk(), kKeys + 40);
+  store_->SetShortOfRoom(true);
+  store_.Settle();
+  EXPECT_LT(values_on_disk(), kKeys + 15);
+}
+
+TEST_F(LargeValuesTest, AFlushLeavesOutValuesThatAreCompactedAlready) {
+  for (int round = 0; round < 50; ++round) store_.Put("k", ValueOf(0, round));
+  store_.Compact(store_->revision());
+  ASSERT_EQ(store_.Flush(), absl::OkStatus());
+  EXPECT_LT(values_on_disk(), 4);
+  store_.PowerLoss();
+  EXPECT_EQ(store_.Value("k"), ValueOf(0, 49));
+}
+
+TEST_F(LargeValuesTest, TheFilesOfManySmallFlushesAreMerged) {
+  for (int key = 0; key < 100; ++key) {
+    store_.Put(KeyOf(key), ValueOf(key, 0));
+    CompactAll();
+  }
+  EXPECT_LT(store_.disk().List("/m/db")->size(), 40);
+  for (int key = 0; key < 100; ++key) ASSERT_EQ(store_.Value(KeyOf(key)), ValueOf(key, 0));
+}
+
+TEST_F(LargeValuesTest, CountsAndListsOfKeysReadNoValue) {
+  const int64_t first = Write(0);
+  Write(1);
+  store_.Open();
+  const uint64_t before = reads();
+  EXPECT_EQ(Finish(**store_->View()->CountAt(KeyRange::All(), first)), kKeys);
+  std::vector<KeyValuePtr> keys;
+  const auto cursor = store_->View()->Range(KeyRange::All(), {first, /*keys_only=*/true}).value();
+  ASSERT_EQ(cursor->Next({0, 0, 0}, &keys), absl::OkStatus());
+  EXPECT_EQ(keys.size(), kKeys);
+  EXPECT_LT(reads() - before, kKeys / 4);
+}
+
+TEST_F(LargeValuesTest, TheHashDoesNotDependOnWhereTheValuesAre) {
+  StoreHarness old_format;
+  for (StoreHarness* const store : {&store_, &old_format}) {
+    for (int round = 0; round < 3; ++round) store->PutMany("k", 10, ValueOf(0, round));
+    store->Compact(15);
+    store->Settle();
+    store->Open();
+  }
+  EXPECT_EQ(store_.Hash().hash, old_format.Hash().hash);
+  EXPECT_EQ(store_->db_size(), old_format->db_size());
+}
+
+TEST_F(LargeValuesTest, ADamagedValueIsReportedAsDamage) {
+  store_.Put("k", ValueOf(0, 0));
+  store_.Settle();
+  std::vector<std::string> names = store_.disk().List("/m/db").value();
+  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".sst"); });
+  int damaged = 0;  // Only the file of the value is large enough to have this bit.
+  for (const std::string& name : names)
+    damaged += store_.disk().FlipBit("/m/db/" + name, kBytes * 7).ok() ? 1 : 0;
+  ASSERT_EQ(damaged, 1);
+  store_.Open();
+  EXPECT_TRUE(absl::IsDataLoss(store_->View()->Get("k").status()));
+  EXPECT_TRUE(absl::IsDataLoss(store_->damage()));
+}
+
+TEST_F(LargeValuesTest, APowerLossAtAnyStepOfARewriteLosesNoValue) {
+  for (uint64_t steps = 0; !HasFailure(); ++steps) {
+    SCOPED_TRACE(steps);
+    StoreHarness store(steps);
+    store.options().file_bytes = 1 << 20;
+    store.Open();
+    store.KeepLargeValuesApart();
+    store.PutMany("k", 10, ValueOf(0, 0));
+    store.Settle();
+    store.Compact(store.PutMany("k", 9, "small"));
+    ASSERT_EQ(store.Flush(), absl::OkStatus());
+    store.disk().CutPowerAfter(steps);
+    const bool has_ended = store->StartDropHistory()->Run().ok() && !store.disk().power_is_cut();
+    store.PowerLoss(PowerLossMode::kRandom);
+    store.Settle();
+    EXPECT_EQ(store.Value("k9"), ValueOf(0, 0));
+    EXPECT_LT(store->disk_bytes(), 5 * kBytes);
+    if (has_ended) break;
+  }
+}
+
+}  // namespace
+}  // namespace keelson::storage

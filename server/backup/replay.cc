@@ -5,10 +5,12 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "proto/keelson/backup_files.h"
 #include "proto/keelson/entry.pb.h"
+#include "server/apply/plain_puts.h"
 #include "server/backup/state_hasher.h"
 #include "server/node/machine.h"
 
@@ -35,6 +37,20 @@ absl::Status CompareHashes(const v1::StateHash& recorded, const v1::StateHash& f
   return absl::DataLossError(absl::StrCat("the restored ", differs,
                                           " differ from those of the cluster at revision ",
                                           recorded.revision(), "; take a new full backup"));
+}
+
+// Each part of an entry makes one revision at most. Entries of other kinds have no parts.
+int CountParts(const v1::LogEntry& entry) {
+  return entry.puts_size() + entry.lease_expire().id_size() +
+         entry.zookeeper().writes().write_size() + entry.zookeeper().reap().path_size();
+}
+
+void RemoveLastPart(v1::LogEntry* entry) {
+  if (entry->has_lease_expire()) return entry->mutable_lease_expire()->mutable_id()->RemoveLast();
+  if (!entry->has_zookeeper()) return entry->mutable_puts()->RemoveLast();
+  v1::ZooKeeperEntry& znodes = *entry->mutable_zookeeper();
+  if (znodes.has_reap()) return znodes.mutable_reap()->mutable_path()->RemoveLast();
+  znodes.mutable_writes()->mutable_write()->RemoveLast();
 }
 
 class Replayer {
@@ -103,15 +119,14 @@ class Replayer {
     return CompareIfHashed();
   }
 
-  // Returns whether the entry is to be applied. An entry makes one revision at most, except that an
-  // expiry makes one for each lease; its list is shortened if `target` is among them.
+  // Returns whether the entry is to be applied. It is shortened if `target` is among its revisions.
   absl::StatusOr<bool> FitToRevision(int64_t target, std::string* payload) {
     google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(payload->data()),
                                                  static_cast<int>(payload->size()));
     input.SetRecursionLimit(kReplayEntryDepth);
     v1::LogEntry entry;
     if (!entry.ParseFromCodedStream(&input)) return UnknownEntry();
-    queued_revisions_ += std::max(entry.lease_expire().id_size(), 1);
+    queued_revisions_ += std::max(CountParts(entry), 1);
     if (revision() + queued_revisions_ <= target) return true;
     if (auto status = ApplyQueued(); !status.ok()) return status;
     auto after = RevisionAfter(entry);
@@ -119,10 +134,9 @@ class Replayer {
     queued_revisions_ = *after - revision();
     if (*after <= target) return true;
     reached_revision_ = true;
-    if (!entry.has_lease_expire()) return false;
     while (after.ok() && *after > target) {
-      auto& ids = *entry.mutable_lease_expire()->mutable_id();
-      ids.Truncate(ids.size() - static_cast<int>(*after - target));
+      if (CountParts(entry) <= *after - target) return false;
+      for (int64_t part = target; part < *after; ++part) RemoveLastPart(&entry);
       after = RevisionAfter(entry);
     }
     if (!after.ok()) return after.status();
@@ -141,9 +155,15 @@ class Replayer {
       status.Update(trial_->access.Load(store));
     }
     if (!status.ok()) return status;
+    Applier applier(&trial_->facts, &trial_->access, &requests);
+    applier.Load(store);
+    std::vector<PlainPut> puts;
+    for (const auto& put : entry.puts()) puts.push_back({put.key(), put.value(), put.lease()});
+    v1::LogEntry copy = entry;
     const auto batch = store.NewBatch();
-    const ApplyResult result = Applier(&trial_->facts, &trial_->access, &requests)
-                                   .Apply(entry, /*want_response=*/false, *batch);
+    const ApplyResult result = puts.empty()
+                                   ? applier.Apply(copy, /*want_response=*/false, *batch)
+                                   : applier.ApplyPuts(puts, copy, /*want_response=*/false, *batch);
     if (result.fatal) return result.status;
     return batch->revision();
   }

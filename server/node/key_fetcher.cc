@@ -1,6 +1,7 @@
 #include "server/node/key_fetcher.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "server/apply/likely_key.h"
@@ -40,14 +41,12 @@ void KeyFetcher::StartJob(std::vector<raft::Entry> entries, const storage::ReadV
   RunBeside(
       runner_, Runner::Lane::kFetch, lifetime_,
       [entries = std::move(entries), view] {
-        Lookups lookups{.all = entries.size()};
-        for (const raft::Entry& entry : entries) {
-          ForEachLikelyKey(entry.bytes(), [&](std::string_view key) {
-            ++lookups.all;
-            if (view->Fetch(key)) ++lookups.cold;
-          });
-        }
-        return lookups;
+        std::vector<std::string> keys;
+        for (const raft::Entry& entry : entries)
+          ForEachLikelyKey(entry.bytes(),
+                           [&keys](std::string_view key) { keys.emplace_back(key); });
+        return Lookups{std::max(entries.size(), keys.size()),
+                       view->Fetch(std::vector<std::string_view>(keys.begin(), keys.end()))};
       },
       [this](Lookups lookups) {
         running_.pop_front();

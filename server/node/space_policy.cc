@@ -159,8 +159,9 @@ void SpacePolicy::PauseCompactionsWithoutRoom() {
   const uint64_t beside = flush + context_.options.disk_reserve_bytes / 4;
   store.PauseCompactions(!parts_.guard.HasRoomFor(store.disk_bytes() + beside) &&
                          !parts_.guard.HasRoomFor(store.next_compaction_bytes() + beside));
-  store.SetShortOfRoom(parts_.guard.full() ||
-                       !parts_.guard.HasRoomFor(store.disk_bytes() / 4 + beside));
+  const uint64_t taken = beside + store.compacting_bytes();
+  store.SetDiskRoom(parts_.guard.HasRoomFor(taken) ? parts_.guard.free_bytes() - taken : 0,
+                    parts_.guard.full());
 }
 
 void SpacePolicy::RetryWhatFoundNoRoom() {

@@ -98,6 +98,7 @@ void StoreKeeper::StartFlush() {
   flushing_bytes_ = bytes;
   RunJob(*std::move(job), [this] {
     flushing_bytes_ = 0;
+    has_just_flushed_ = drop_wanted_ = true;
     Flushed();
   });
 }
@@ -127,20 +128,27 @@ void StoreKeeper::LetGo() {
   if (!busy_) StartNext();
 }
 
+bool StoreKeeper::StartDrop() {
+  if (!std::exchange(drop_wanted_, false) && !store_().has_more_to_drop()) return false;
+  auto job = store_().StartDropHistory();
+  if (job == nullptr) return false;
+  RunJob(std::move(job), {});
+  return true;
+}
+
 void StoreKeeper::StartNext() {
   if (held_) return;
   auto free_tasks = std::exchange(when_free_, {});
   for (auto& task : free_tasks) task();
   if (busy_ || spent_ || failed_) return;
+  // Otherwise one flush after the other would keep the room from ever coming back.
+  if (std::exchange(has_just_flushed_, false) && after_flush_.empty() && StartDrop()) return;
   const bool drop_first = storage::kMutantDropBeforeFlush && drop_wanted_;
   if (flush_wanted_ && !drop_first && events_.has_room(store_().flush_bytes())) {
     StartFlush();
     if (busy_ || spent_) return;
   }
-  if (drop_wanted_) {
-    drop_wanted_ = false;
-    if (auto job = store_().StartDropHistory(); job != nullptr) return RunJob(std::move(job), {});
-  }
+  if (StartDrop()) return;
   if (manual_background_) {
     if (auto job = store_().StartCompaction(); job != nullptr) RunJob(std::move(job), {});
   }

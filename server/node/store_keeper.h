@@ -79,6 +79,7 @@ class StoreKeeper {
 
  private:
   void StartFlush();
+  bool StartDrop();
   void Flushed();
   void Finished(const absl::Status& status);
   void StartNext();
@@ -98,6 +99,7 @@ class StoreKeeper {
   bool replacing_ = false;
   bool drop_wanted_ = false;
   bool flush_wanted_ = false;
+  bool has_just_flushed_ = false;
   std::vector<std::function<void()>> after_flush_;
   std::vector<std::function<void()>> in_this_flush_;
   std::vector<std::function<void()>> when_free_;

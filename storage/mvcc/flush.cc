@@ -13,9 +13,6 @@
 namespace keelson::storage {
 namespace {
 
-// Versions lie scattered in memory, so each loop fetches one that it needs soon.
-constexpr size_t kFetchAhead = 8;
-
 absl::Status WriteLatest(const std::vector<VersionPtr>& newest, RecordSink sink) {
   // The sort compares copies of the keys, which lie side by side.
   std::string keys;

@@ -11,7 +11,6 @@
 #include "storage/mvcc/checkpoint_mend.h"
 #include "storage/mvcc/codec.h"
 #include "storage/mvcc/flush.h"
-#include "storage/mvcc/large_values.h"
 #include "storage/mvcc/rocks_fs.h"
 
 namespace keelson::storage {
@@ -49,8 +48,12 @@ uint64_t BytesBelow(const rocksdb::ColumnFamilyMetaData& files,
 class DropHistoryJob : public BackgroundJob {
  public:
   DropHistoryJob(std::shared_ptr<RocksDb> db, int64_t bound,
-                 std::shared_ptr<const std::atomic<uint64_t>> unflushed_bytes)
-      : db_(std::move(db)), bound_(bound), unflushed_bytes_(std::move(unflushed_bytes)) {}
+                 std::shared_ptr<const std::atomic<uint64_t>> unflushed_bytes,
+                 std::shared_ptr<ValueCollector> values)
+      : db_(std::move(db)),
+        bound_(bound),
+        unflushed_bytes_(std::move(unflushed_bytes)),
+        values_(std::move(values)) {}
   const char* name() const override { return "drop history"; }
 
   absl::Status Run() override {
@@ -63,21 +66,10 @@ class DropHistoryJob : public BackgroundJob {
     if (!status.ok()) return status;
     DropLeftovers(UndoKey({std::max<int64_t>(bound_, 0) + 1, 0}));
     KEELSON_TRY(RewriteTombstones());
-    return RewriteValues();
+    return values_->Step();
   }
 
  private:
-  absl::Status RewriteValues() {
-    KEELSON_TRY_VALUE(groups, PickValueFiles(*db_, bound_));
-    for (const std::vector<std::string>& files : groups) {
-      Compact(kUndo, files, db_->db().NumberLevels(db_->family(kUndo)) - 1);
-      if (!FlushWaits()) continue;
-      db_->retention().NoteLeftOver();
-      break;
-    }
-    return absl::OkStatus();
-  }
-
   // DeleteFilesInRanges passes over files in level 0, and over those with changes of the bound's
   // own revision. Compacting such costs little: the filter skips from their first key to the bound,
   // and keeps of these changes only that they were made.
@@ -90,7 +82,7 @@ class DropHistoryJob : public BackgroundJob {
         if (file.largestkey < above && IsFree(file)) dead.push_back(file.name);
       }
       if (!dead.empty())
-        Compact(kUndo, dead, level.level == 0 ? files.levels.back().level : level.level);
+        db_->CompactFiles(kUndo, dead, level.level == 0 ? files.levels.back().level : level.level);
     }
   }
 
@@ -126,7 +118,7 @@ class DropHistoryJob : public BackgroundJob {
           db_->retention().NoteLeftOver();
           return absl::OkStatus();
         }
-        Compact(kLatest, {file.name}, TargetLevel(files, file, level.level));
+        db_->CompactFiles(kLatest, {file.name}, TargetLevel(files, file, level.level));
       }
     }
     return absl::OkStatus();
@@ -145,21 +137,20 @@ class DropHistoryJob : public BackgroundJob {
     return level == 0 ? static_cast<int>(base) : level;
   }
 
-  // RocksDB aborts where a running compaction is in the way. A file that is gone meanwhile went
-  // through the filter already, and a failing disk shows in the next flush.
-  void Compact(Family family, const std::vector<std::string>& files, int to_level) {
-    rocksdb::CompactionOptions options;
-    options.compression = rocksdb::kLZ4Compression;
-    options.output_file_size_limit = db_->options().file_bytes;
-    options.max_subcompactions = 1;
-    const rocksdb::Status status =
-        db_->db().CompactFiles(options, db_->family(family), files, to_level);
-    if (status.IsAborted()) db_->retention().NoteLeftOver();
-  }
-
   const std::shared_ptr<RocksDb> db_;
   const int64_t bound_;
   const std::shared_ptr<const std::atomic<uint64_t>> unflushed_bytes_;
+  const std::shared_ptr<ValueCollector> values_;
+};
+
+class DropValuesJob : public BackgroundJob {
+ public:
+  explicit DropValuesJob(std::shared_ptr<ValueCollector> values) : values_(std::move(values)) {}
+  const char* name() const override { return "drop values"; }
+  absl::Status Run() override { return values_->Step(); }
+
+ private:
+  const std::shared_ptr<ValueCollector> values_;
 };
 
 class CompactionJob : public BackgroundJob {
@@ -204,8 +195,14 @@ std::unique_ptr<BackgroundJob> MakeFlushJob(std::shared_ptr<WriteBuffer> buffer,
 
 std::unique_ptr<BackgroundJob> MakeDropHistoryJob(
     std::shared_ptr<RocksDb> db, int64_t bound,
-    std::shared_ptr<const std::atomic<uint64_t>> unflushed_bytes) {
-  return std::make_unique<DropHistoryJob>(std::move(db), bound, std::move(unflushed_bytes));
+    std::shared_ptr<const std::atomic<uint64_t>> unflushed_bytes,
+    std::shared_ptr<ValueCollector> values) {
+  return std::make_unique<DropHistoryJob>(std::move(db), bound, std::move(unflushed_bytes),
+                                          std::move(values));
+}
+
+std::unique_ptr<BackgroundJob> MakeDropValuesJob(std::shared_ptr<ValueCollector> values) {
+  return std::make_unique<DropValuesJob>(std::move(values));
 }
 
 std::unique_ptr<BackgroundJob> MakeCompactionJob(std::shared_ptr<RocksDb> db) {

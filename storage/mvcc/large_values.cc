@@ -1,8 +1,7 @@
 #include "storage/mvcc/large_values.h"
 
-#include <algorithm>
 #include <array>
-#include <map>
+#include <string>
 #include <utility>
 
 #include "base/bytes.h"
@@ -17,10 +16,6 @@ namespace {
 
 constexpr char kSampleProperty[] = "keelson.value-sample";
 constexpr size_t kSampleSize = 32;
-// If so many values are all alive, the file is hardly half dead.
-constexpr size_t kQuickSampleSize = 8;
-// So many neighbours are merged if they fit into one file.
-constexpr size_t kMergedFiles = 8;
 
 class ValueSampler : public rocksdb::TablePropertiesCollector {
  public:
@@ -67,49 +62,6 @@ class ValueSamplerFactory : public rocksdb::TablePropertiesCollectorFactory {
   }
 };
 
-size_t CountDeadInSample(RocksDb& db, const rocksdb::TableProperties& table, int64_t bound) {
-  const auto property = table.user_collected_properties.find(kSampleProperty);
-  if (property == table.user_collected_properties.end()) return 0;
-  std::string_view rest = property->second;
-  size_t dead = 0;
-  for (uint64_t seen = 0, size = 0; TakeVarint(&rest, &size) && size <= rest.size(); ++seen) {
-    if (seen == kQuickSampleSize && dead == 0 && !db.retention().is_short_of_room()) break;
-    if (IsValueDead(db, rest.substr(0, size), bound)) ++dead;
-    rest.remove_prefix(size);
-  }
-  return dead;
-}
-
-// Gathers the groups from the files of a level, which come in their order.
-class ValueFileGroups {
- public:
-  void AddAlone(const std::string& name, uint64_t live_bytes) {
-    EndRun();
-    by_bytes_.emplace(live_bytes, std::vector{name});
-  }
-  void AddToRun(const rocksdb::SstFileMetaData& file, uint64_t max_bytes) {
-    if (run_bytes_ + file.size > max_bytes) EndRun();
-    run_.push_back(file.name);
-    run_bytes_ += file.size;
-  }
-  void EndRun() {
-    if (run_.size() >= kMergedFiles) by_bytes_.emplace(run_bytes_, run_);
-    run_.clear();
-    run_bytes_ = 0;
-  }
-  std::vector<std::vector<std::string>> List() const {
-    std::vector<std::vector<std::string>> groups;
-    groups.reserve(by_bytes_.size());
-    for (const auto& [bytes, names] : by_bytes_) groups.push_back(names);
-    return groups;
-  }
-
- private:
-  std::multimap<uint64_t, std::vector<std::string>> by_bytes_;
-  std::vector<std::string> run_;
-  uint64_t run_bytes_ = 0;
-};
-
 }  // namespace
 
 // A value of the bound's own revision lives, because a watcher can start there.
@@ -128,35 +80,26 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MakeValueSampler() {
   return std::make_shared<ValueSamplerFactory>();
 }
 
-absl::StatusOr<std::vector<std::vector<std::string>>> PickValueFiles(RocksDb& db, int64_t bound) {
-  const std::string begin = ValueKey({0, 0}, "");
-  const std::string end = ValueKey({std::max<int64_t>(bound, 0), 0}, "");
-  const rocksdb::Range range(begin, end);
+absl::StatusOr<int> EstimateDeadPercent(const RocksDb& db, const rocksdb::SstFileMetaData& file,
+                                        int64_t bound, int min_percent) {
+  const std::string end = file.smallestkey + '\0';
+  const rocksdb::Range range(file.smallestkey, end);
   rocksdb::TablePropertiesCollection tables;
   KEELSON_TRY(db.CheckRead(
       db.db().GetPropertiesOfTablesInRange(db.family(kUndo), &range, 1, &tables), "drop values"));
-  rocksdb::ColumnFamilyMetaData files;
-  db.db().GetColumnFamilyMetaData(db.family(kUndo), &files);
-
-  const bool is_short = db.retention().is_short_of_room();
-  const uint64_t file_bytes = db.options().file_bytes;
-  ValueFileGroups groups;
-  for (const rocksdb::LevelMetaData& level : files.levels) {
-    for (const rocksdb::SstFileMetaData& file : level.files) {
-      const auto table = tables.find(file.db_path + file.name);
-      if (table == tables.end() || !IsValueKey(file.smallestkey)) continue;
-      const size_t dead = CountDeadInSample(db, *table->second, bound);
-      if (dead >= (is_short ? 1 : kSampleSize / 2)) {
-        groups.AddAlone(file.name, file.size * (kSampleSize - dead) / kSampleSize);
-      } else if (!is_short && file.size < file_bytes / kMergedFiles) {
-        groups.AddToRun(file, file_bytes);
-      } else {
-        groups.EndRun();
-      }
-    }
-    groups.EndRun();
+  const auto table = tables.find(file.db_path + file.name);
+  if (table == tables.end()) return 0;
+  const auto& properties = table->second->user_collected_properties;
+  const auto sample = properties.find(kSampleProperty);
+  if (sample == properties.end()) return 0;
+  std::string_view rest = sample->second;
+  size_t dead = 0;
+  for (uint64_t seen = 0, size = 0; TakeVarint(&rest, &size) && size <= rest.size(); ++seen) {
+    if (dead == 0 && seen * min_percent >= 400) return 0;  // Four were to be expected by now.
+    if (IsValueDead(db, rest.substr(0, size), bound)) ++dead;
+    rest.remove_prefix(size);
   }
-  return groups.List();
+  return static_cast<int>(100 * dead / kSampleSize);
 }
 
 }  // namespace keelson::storage

@@ -131,13 +131,16 @@ class StoreImpl : public MvccStore {
   uint64_t flush_bytes() const override { return core_.flush_bytes; }
   absl::StatusOr<std::unique_ptr<BackgroundJob>> StartFlush() override;
   std::unique_ptr<BackgroundJob> StartDropHistory() override;
+  bool has_more_to_drop() const override { return values_->has_work(); }
 
   std::unique_ptr<BackgroundJob> StartCompaction() override {
     if (!db().env().HasCompactions()) return nullptr;
     return MakeCompactionJob(core_.db);
   }
   void PauseCompactions(bool paused) override { db().env().PauseCompactions(paused); }
-  void SetShortOfRoom(bool is_short) override { db().retention().SetShortOfRoom(is_short); }
+  void SetDiskRoom(uint64_t free_bytes, bool is_full) override {
+    values_->SetRoom(free_bytes, disk_bytes(), is_full);
+  }
 
   std::unique_ptr<VerifyJob> StartVerify(uint64_t from, uint64_t max_bytes) override {
     return MakeVerifyJob(core_.db, from, max_bytes);
@@ -171,9 +174,13 @@ class StoreImpl : public MvccStore {
       rocksdb::ColumnFamilyMetaData files;
       db().db().GetColumnFamilyMetaData(family, &files);
       uint64_t bytes = files.levels.empty() ? 0 : files.levels[0].size;
+      // History and values are only appended to the last level, so nothing merges them.
+      if (family == db().family(kUndo) && bytes == 0) continue;
       for (size_t level = 1; level < files.levels.size(); ++level) {
         if (files.levels[level].size == 0) continue;
-        bytes += files.levels[level].size;
+        for (const rocksdb::SstFileMetaData& file : files.levels[level].files) {
+          if (family != db().family(kUndo) || !IsValueKey(file.smallestkey)) bytes += file.size;
+        }
         break;
       }
       most = std::max(most, bytes);
@@ -197,6 +204,7 @@ class StoreImpl : public MvccStore {
 
  private:
   void SetPace(uint64_t unflushed);
+  bool AdvanceBound();
 
   absl::StatusOr<StoreState> FlushedState() const {
     auto bytes = db().Get(kMeta, kStateKey);
@@ -209,6 +217,7 @@ class StoreImpl : public MvccStore {
   }
 
   StoreCore core_;
+  const std::shared_ptr<ValueCollector> values_ = std::make_shared<ValueCollector>(core_.db);
   int64_t dropped_below_ = -1;  // the bound of the last StartDropHistory
 };
 
@@ -235,16 +244,23 @@ void StoreImpl::SetPace(uint64_t unflushed) {
   limiter->SetBytesPerSecond(static_cast<int64_t>(hurry ? kHurry * normal : normal));
 }
 
-std::unique_ptr<BackgroundJob> StoreImpl::StartDropHistory() {
+// Returns whether there is history to drop.
+bool StoreImpl::AdvanceBound() {
   const bool left_over = db().retention().TakeLeftOver();
-  if (core_.state.compact_revision <= dropped_below_ && !left_over) return nullptr;
+  if (core_.state.compact_revision <= dropped_below_ && !left_over) return false;
   absl::StatusOr<int64_t> compacted = flushed_compact_revision();
-  if (!compacted.ok()) return nullptr;  // the disk's failure shows in the next flush
+  if (!compacted.ok()) return false;  // the disk's failure shows in the next flush
   if (kMutantDropBeforeFlush) compacted = core_.state.compact_revision;
   const int64_t bound = db().retention().Advance(*compacted);
-  if (bound <= dropped_below_ && !left_over) return nullptr;
+  if (bound <= dropped_below_ && !left_over) return false;
   dropped_below_ = bound;
-  return MakeDropHistoryJob(core_.db, bound, core_.unflushed_bytes);
+  return true;
+}
+
+std::unique_ptr<BackgroundJob> StoreImpl::StartDropHistory() {
+  if (!AdvanceBound()) return values_->has_work() ? MakeDropValuesJob(values_) : nullptr;
+  values_->WantSweep();
+  return MakeDropHistoryJob(core_.db, dropped_below_, core_.unflushed_bytes, values_);
 }
 
 }  // namespace

@@ -48,7 +48,7 @@ struct MvccOptions {
   uint64_t block_bytes = 4 << 10;
   uint64_t large_value_bytes = 2 << 10;  // From this size on, see ApplyBatch::KeepLargeValuesApart.
   uint64_t background_bytes_per_second = 64 << 20;  // rate limit of flush and compaction; 0: none
-  int compact_at_l0_files = 4;
+  int compact_at_l0_files = 6;
   // Buckets of the count index are split above this many keys.
   int64_t count_bucket_keys = 2048;
   // Reads remember a stretch of more than so many deleted keys, in so much memory (gaps.h).
@@ -126,13 +126,16 @@ class MvccStore {
   // any view can read. Null where there is nothing to drop. Files that a running compaction holds
   // are left to the next drop.
   virtual std::unique_ptr<BackgroundJob> StartDropHistory() = 0;
+  // One job frees only some of the dead large values. If this is true, the next should follow.
+  virtual bool has_more_to_drop() const = 0;
   // manual_background only: one compaction that RocksDB asked for. Null where none waits.
   virtual std::unique_ptr<BackgroundJob> StartCompaction() = 0;
   // While paused no further compaction begins, RocksDB's own neither: each needs room for its
   // output before it gives any back. What StartDropHistory does goes on.
   virtual void PauseCompactions(bool paused) = 0;
-  // On a disk that is short of room, dropping history rewrites files even for a few dead values.
-  virtual void SetShortOfRoom(bool is_short) = 0;
+  // Rewriting files of large values may use `free_bytes`. The less room the disk has, the fewer
+  // dead values are left in a file.
+  virtual void SetDiskRoom(uint64_t free_bytes, bool is_full) = 0;
   // Checks files, from where the last job's next() says (0: from the first), until `max_bytes` are
   // read.
   virtual std::unique_ptr<VerifyJob> StartVerify(uint64_t from, uint64_t max_bytes) = 0;

@@ -61,11 +61,6 @@ absl::StatusOr<KeyValuePtr> ViewState::Get(std::string_view key, int64_t revisio
   return reader_.PairAt(std::move(newest), revision > 0 ? Revision{revision, INT64_MAX} : kNewest);
 }
 
-bool ViewState::Fetch(std::string_view key) const {
-  if (key.empty() || buffer_->Find(key, kNewest, /*counts_as_use=*/true)) return false;
-  return reader_.ReadLatest(key, RecordReader::Cache::kFill).value_or(nullptr) != nullptr;
-}
-
 absl::StatusOr<std::unique_ptr<RangeCursor>> ViewState::Range(KeyRange range,
                                                               RangeOptions options) const {
   absl::Status status = CheckRevision(options.revision);

@@ -14,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -116,9 +117,9 @@ class ReadView : public std::enable_shared_from_this<ReadView> {
 
   // The version of `key` at `revision`, null where it did not exist. O(log versions) lookups.
   virtual absl::StatusOr<KeyValuePtr> Get(std::string_view key, int64_t revision = 0) const = 0;
-  // Brings the newest version of `key` into the cache, and returns whether it came from the files.
+  // Brings the newest versions of `keys` into the cache, and returns how many came from the files.
   // An error shows when the key is read.
-  virtual bool Fetch(std::string_view /*key*/) const { return false; }
+  virtual size_t Fetch(std::span<const std::string_view> /*keys*/) const { return 0; }
 
   virtual absl::StatusOr<std::unique_ptr<RangeCursor>> Range(KeyRange range,
                                                              RangeOptions options = {}) const = 0;

@@ -41,6 +41,35 @@ absl::StatusOr<VersionPtr> RecordReader::ReadUndo(Revision superseded_by,
   return files.Damaged("history", superseded_by, key, "belongs to another key");
 }
 
+// RocksDB works on 32 keys at a time, and each result pins its block.
+size_t RecordReader::Fetch(std::span<const std::string_view> keys) const {
+  constexpr size_t kMaxKeys = 32;
+  size_t found = 0;
+  buffer_->Prefetch(keys);
+  while (!keys.empty()) {
+    const uint64_t flushes = buffer_->flushes();
+    absl::InlinedVector<rocksdb::Slice, kMaxKeys> missing;
+    for (; !keys.empty() && missing.size() < kMaxKeys; keys = keys.subspan(1)) {
+      if (!keys[0].empty() && !buffer_->Find(keys[0], kNewest, /*counts_as_use=*/true))
+        missing.push_back(ToSlice(keys[0]));
+    }
+    if (missing.empty()) break;
+    std::vector<rocksdb::PinnableSlice> records(missing.size());
+    std::vector<rocksdb::Status> statuses(missing.size());
+    db().db().MultiGet({}, db().family(kLatest), missing.size(), missing.data(), records.data(),
+                       statuses.data());
+    for (size_t i = 0; i < missing.size(); ++i) {
+      const std::string_view key = ToView(missing[i]);
+      if (statuses[i].IsNotFound()) buffer_->Remember(key, nullptr, flushes);
+      if (!statuses[i].ok()) continue;
+      ++found;
+      if (VersionPtr newest = Complete(DecodeVersion(ToView(records[i]), key)).value_or(nullptr))
+        buffer_->Remember(key, std::move(newest), flushes);
+    }
+  }
+  return found;
+}
+
 // The files of a spill can name a value that the store has not flushed yet.
 absl::StatusOr<VersionPtr> RecordReader::Complete(VersionPtr version) const {
   if (version == nullptr || !version->lacks_value()) return version;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -39,6 +40,8 @@ class RecordReader final : public UndoSource {
   enum class Cache { kFill, kLeave };
   absl::StatusOr<VersionPtr> ReadLatest(std::string_view key, Cache cache = Cache::kLeave) const;
   absl::StatusOr<VersionPtr> ReadUndo(Revision superseded_by, std::string_view key) const override;
+  // See ReadView::Fetch.
+  size_t Fetch(std::span<const std::string_view> keys) const;
   // Any version that this class returns may lack its value. This reads it. `version` may be null.
   absl::StatusOr<VersionPtr> Complete(VersionPtr version) const;
   // The pair at `bound` of the key whose newest version is `newest`; null if there is none.

@@ -48,17 +48,11 @@ class Retention {
   // Whether that has happened since the last call.
   bool TakeLeftOver() { return left_over_.exchange(false); }
 
-  void SetShortOfRoom(bool is_short) {
-    if (is_short_of_room_.exchange(is_short) != is_short && is_short) NoteLeftOver();
-  }
-  bool is_short_of_room() const { return is_short_of_room_; }
-
  private:
   mutable std::mutex mutex_;
   std::map<int64_t, int> views_;  // compaction revision -> how many; under mutex_
   std::atomic<int64_t> droppable_below_{-1};
   std::atomic<bool> left_over_{false};
-  std::atomic<bool> is_short_of_room_{false};
 };
 
 // Filters that remove dead tombstones from "latest", and dead records and values from "undo".

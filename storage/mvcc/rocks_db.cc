@@ -148,6 +148,17 @@ absl::StatusOr<std::optional<std::string>> RocksDb::Get(Family family, std::stri
   return value;
 }
 
+// RocksDB aborts where a running compaction is in the way. A file that is gone meanwhile went
+// through the filter already.
+void RocksDb::CompactFiles(Family family, const std::vector<std::string>& files, int to_level) {
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kLZ4Compression;
+  options.output_file_size_limit = options_.file_bytes;
+  options.max_subcompactions = 1;
+  if (db_->CompactFiles(options, families_[family], files, to_level).IsAborted())
+    retention_->NoteLeftOver();
+}
+
 SnapshotPtr RocksDb::Snapshot() {
   const rocksdb::Snapshot* const snapshot = db_->GetSnapshot();
   KEELSON_CHECK(snapshot != nullptr, "the database supports snapshots");

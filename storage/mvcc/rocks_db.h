@@ -58,6 +58,9 @@ class RocksDb : public std::enable_shared_from_this<RocksDb> {
   absl::StatusOr<std::optional<std::string>> Get(Family family, std::string_view key,
                                                  const rocksdb::Snapshot* snapshot = nullptr) const;
   SnapshotPtr Snapshot();
+  // Rewrites the files through the family's filter, on this thread. A failing disk shows in the
+  // next flush.
+  void CompactFiles(Family family, const std::vector<std::string>& files, int to_level);
 
   // Converts the status of a read, and remembers the first damage that a read has met.
   absl::Status CheckRead(const rocksdb::Status& status, std::string_view what) const;

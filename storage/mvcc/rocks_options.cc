@@ -141,6 +141,12 @@ rocksdb::ColumnFamilyOptions RocksDb::FamilyOptions(Family family) const {
   cf.soft_pending_compaction_bytes_limit = 0;
   cf.hard_pending_compaction_bytes_limit = 0;
   if (family == kLatest) {
+    // Every few flushes rewrite the level below level 0. So it is not compressed, and it has small
+    // files, of which writes to one prefix touch only a few.
+    cf.compression_per_level = {rocksdb::kNoCompression, rocksdb::kNoCompression, cf.compression};
+    cf.target_file_size_base = options_.file_bytes / 8;
+    cf.target_file_size_multiplier = 2;
+    cf.max_compaction_bytes = options_.file_bytes * 25;  // RocksDB's default for large files
     cf.compaction_filter_factory = MakeLatestFilter(retention_);
     cf.table_properties_collector_factories = {MakeTombstoneCounter(options_.min_deletions)};
   }

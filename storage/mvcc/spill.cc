@@ -66,9 +66,9 @@ absl::Status Spill::Settle(uint64_t undo_bytes) {
   buffer_->Freeze();
   KEELSON_TRY(FlushFrozen(*buffer_, /*bound=*/-1));
   buffer_->Release(SIZE_MAX);
-  while (buffer_->db().env().RunOneCompaction()) {
-  }
-  return absl::OkStatus();  // A failed compaction leaves its input in place.
+  // RocksDB asks again and again for a compaction that has found no room.
+  while (buffer_->db().env().RunOneCompaction()) KEELSON_TRY(buffer_->db().CheckFlush());
+  return absl::OkStatus();
 }
 
 absl::Status Spill::ForEach(Family family, RecordSink visit) const {

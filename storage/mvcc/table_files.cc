@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
 #include "rocksdb/sst_file_writer.h"
+#include "rocksdb/table.h"
 #include "storage/mvcc/rocks_fs.h"
 #include "storage/mvcc/table_guard.h"
 
@@ -26,6 +27,18 @@ void WarmUp(const RocksDb& db, Family family, std::string_view key) {
   read.max_skippable_internal_keys = 1;
   const std::unique_ptr<rocksdb::Iterator> it(db.db().NewIterator(read, db.family(family)));
   it->Seek(ToSlice(key));
+}
+
+// Most of what a flush writes is short-lived, so only compactions compress. Until then, every
+// lookup that misses the cache asks the file's filter, which is fastest in one piece.
+rocksdb::Options OptionsOfNewFiles(const RocksDb& db, Family family) {
+  rocksdb::Options options = db.db().GetOptions(db.family(family));
+  options.compression = rocksdb::kNoCompression;
+  options.compression_per_level.clear();
+  auto table = *options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+  table.partition_filters = false;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  return options;
 }
 
 }  // namespace
@@ -56,8 +69,7 @@ absl::Status TableFiles::Write(Family family, absl::FunctionRef<absl::Status(Rec
   // No snapshot reads the history. With a sequence number, RocksDB would write each file once more.
   tables.options.snapshot_consistency = family != kUndo;
   std::vector<std::string>& files = tables.external_files;
-  rocksdb::Options options = db_->db().GetOptions(tables.column_family);
-  options.compression = rocksdb::kNoCompression;  // Compactions compress what lives long enough.
+  const rocksdb::Options options = OptionsOfNewFiles(*db_, family);
   rocksdb::SstFileWriter writer(rocksdb::EnvOptions(options), options, tables.column_family,
                                 /*invalidate_page_cache=*/false, rocksdb::Env::IO_HIGH);
   bool is_open = false;

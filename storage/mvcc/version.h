@@ -62,6 +62,9 @@ struct Version : SharedPair {
 
 using VersionPtr = RefPtr<Version>;
 
+// Versions lie scattered in memory, so a loop over them fetches one that it needs soon.
+inline constexpr size_t kFetchAhead = 8;
+
 // Fetches the first `lines` cache lines of a version, which may be null.
 inline void FetchVersion(const Version* version, size_t lines) {
   for (size_t line = 0; version != nullptr && line < lines; ++line)

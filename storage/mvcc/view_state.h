@@ -23,7 +23,9 @@ class ViewState : public ReadView {
   int64_t revision() const override { return state_.revision; }
   int64_t compact_revision() const override { return state_.compact_revision; }
   absl::StatusOr<KeyValuePtr> Get(std::string_view key, int64_t revision) const override;
-  bool Fetch(std::string_view key) const override;
+  size_t Fetch(std::span<const std::string_view> keys) const override {
+    return reader_.Fetch(keys);
+  }
   absl::StatusOr<std::unique_ptr<RangeCursor>> Range(KeyRange range,
                                                      RangeOptions options) const override;
   absl::StatusOr<int64_t> Count(const KeyRange& range) const override;

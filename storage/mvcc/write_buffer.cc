@@ -128,12 +128,15 @@ void WriteBuffer::Flushed() {
     unreleased_.push_back(std::move(flushed->newest));
   }
   flushed_layers_.push_front({flushed->records, flushed->records->memory()});
+  for (auto& changes = flushed->changes; changes.size() > kFetchAhead; changes.pop_front()) {
+    FetchVersion(changes[kFetchAhead].now.get(), 2);
+    FetchVersion(changes[kFetchAhead].replaced.get(), 2);
+  }
   flushed = nullptr;
   FreeOldLayers();
 }
 
 void WriteBuffer::Release(size_t keys) {
-  constexpr size_t kAhead = 8;
   for (; keys > 0; --keys) {
     while (releasing_.empty()) {
       const std::lock_guard lock(mutex_);
@@ -141,7 +144,7 @@ void WriteBuffer::Release(size_t keys) {
       releasing_ = std::move(unreleased_.front());
       unreleased_.pop_front();
     }
-    if (releasing_.size() > kAhead) FetchVersion(releasing_.rbegin()[kAhead].get(), 3);
+    if (releasing_.size() > kFetchAhead) FetchVersion(releasing_.rbegin()[kFetchAhead].get(), 3);
     VersionPtr version = std::move(releasing_.back());
     releasing_.pop_back();
     KeyTable::Entry entry(table_, version->key);

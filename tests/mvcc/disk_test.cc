@@ -171,6 +171,7 @@ TEST(MvccDiskTest, ACheckpointOpensAlthoughTheManifestAndItsSuccessorCouldNotBeW
 
 // A store with two compactions' worth of overwritten keys.
 void MakeWorkForCompactions(StoreHarness& store) {
+  store.options().file_bytes = 1 << 20;  // Each flush makes one file for each family.
   store.options().compact_at_l0_files = 2;
   store.Open();
   for (int i = 0; i < 4; ++i) {

@@ -82,14 +82,34 @@ TEST_F(LargeValuesTest, AViewKeepsTheValuesOfDeletedKeysUntilItEnds) {
   EXPECT_LT(values_on_disk(), 5);
 }
 
-TEST_F(LargeValuesTest, AFewDeadValuesAreFreedOnlyWhenTheDiskIsShortOfRoom) {
+TEST_F(LargeValuesTest, AFewDeadValuesAreFreedOnlyWhenTheDiskIsFullAndTheRewriteFits) {
   Write(0);
   Write(1, 2);
   CompactAll();
   EXPECT_GE(values_on_disk(), kKeys + 40);
-  store_->SetShortOfRoom(true);
+  store_->SetDiskRoom(kBytes, /*is_full=*/true);
+  store_.Settle();
+  EXPECT_GE(values_on_disk(), kKeys + 40);
+  store_->SetDiskRoom(2 << 20, /*is_full=*/true);
   store_.Settle();
   EXPECT_LT(values_on_disk(), kKeys + 15);
+}
+
+TEST_F(LargeValuesTest, OneJobRewritesOnlyAFewFilesAndTheNextGoesOn) {
+  for (int round = 0; round < 8; ++round) Write(round);
+  store_.Compact(store_->revision());
+  ASSERT_EQ(store_.Flush(), absl::OkStatus());
+  ASSERT_EQ(store_->StartDropHistory()->Run(), absl::OkStatus());
+  EXPECT_GT(values_on_disk(), 4 * kKeys);
+  EXPECT_TRUE(store_->has_more_to_drop());
+  store_.Settle();
+  EXPECT_LT(values_on_disk(), kKeys + 30);
+}
+
+// The node pauses compactions while the disk has less room than that.
+TEST_F(LargeValuesTest, ValuesDoNotCountAsInputOfTheNextCompaction) {
+  Write(0);
+  EXPECT_LT(store_->next_compaction_bytes(), store_->disk_bytes() / 10);
 }
 
 TEST_F(LargeValuesTest, AFlushLeavesOutValuesThatAreCompactedAlready) {

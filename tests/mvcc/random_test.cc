@@ -37,7 +37,7 @@ class World {
           RunJob(StartFlush());
           break;
         case 1:
-          store_->SetShortOfRoom(random_() % 2 == 0);
+          store_->SetDiskRoom(1 << 30, /*is_full=*/random_() % 2 == 0);
           RunJob(store_->StartDropHistory());
           break;
         case 2:

@@ -89,6 +89,7 @@ void StoreHarness::Settle() {
   if (auto job = store_->StartDropHistory()) {
     EXPECT_EQ(job->Run(), absl::OkStatus());
   }
+  while (store_->has_more_to_drop()) ASSERT_EQ(store_->StartDropHistory()->Run(), absl::OkStatus());
   while (auto job = store_->StartCompaction()) EXPECT_EQ(job->Run(), absl::OkStatus());
 }
 

@@ -60,6 +60,20 @@ TEST_F(StoreKeeperTest, AJobThatRunsWhenTheStoreIsHeldStartsNoOther) {
   EXPECT_TRUE(flushed);
 }
 
+TEST_F(StoreKeeperTest, HistoryIsDroppedAlthoughTheNextFlushIsAlwaysDue) {
+  for (int i = 0; i < 20; ++i) store_.PutMany("k", 100, std::string(100, 'v'));
+  ASSERT_EQ(store_.Flush(), absl::OkStatus());
+  const uint64_t before = store_->disk_bytes();
+  store_.Compact(store_->revision());
+  keeper_.AfterCompaction();
+  for (int job = 0; job < 4; ++job) {
+    store_.Put("k", std::string(200, 'v'));
+    keeper_.AfterApply();
+    ASSERT_TRUE(runner_.RunOne());
+  }
+  EXPECT_LT(store_->disk_bytes(), before / 2);
+}
+
 TEST_F(StoreKeeperTest, WhatAFlushWritesCountsAsUnwrittenUntilItHasEnded) {
   store_.PutMany("k", 100, "v");
   const uint64_t before = keeper_.unwritten_bytes();

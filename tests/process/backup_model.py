@@ -17,7 +17,7 @@ def encode(text):
 
 
 def decode(text):
-    return base64.b64decode(text).decode()
+    return base64.b64decode(text).decode(errors="surrogateescape")
 
 
 def call(url, method, **request):
@@ -28,7 +28,7 @@ def call(url, method, **request):
 def read_keys(url, revision=0):
     found = call(url, "kv/range", key=encode("\0"), rangeEnd=encode("\0"), revision=revision)
     return int(found["header"]["revision"]), {
-        decode(pair["key"]): (decode(pair["value"]), int(pair.get("lease", 0)),
+        decode(pair["key"]): (decode(pair.get("value", "")), int(pair.get("lease", 0)),
                               int(pair["mod_revision"])) for pair in found.get("kvs", [])}
 
 

@@ -5,18 +5,20 @@ more moments, and KEELSON_SEED repeats a run.
 """
 
 import contextlib
+import http.client
 import json
 import os
 import resource
 import shutil
 import signal
+import socket
 import struct
 import subprocess
 import tempfile
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from backup_model import SEED, Model, call, encode, read_state
+from backup_model import SEED, Model, call, encode, read_keys, read_state
 from backup_test import BIN, Members, kvctl, wait_until
 
 MOMENTS = int(os.environ.get("KEELSON_RESTORE_MOMENTS", "8"))
@@ -336,6 +338,65 @@ def a_wiped_cluster_with_the_same_id_begins_a_new_backup_and_removes_none(member
     assert list(restore(directory, "latest", members.root)["keys"]) == ["new"]
 
 
+def put_in_one_turn(members, count):
+    """The member is stopped while the requests arrive."""
+    connections = [http.client.HTTPConnection(members.clients[0].removeprefix("http://"), timeout=60)
+                   for _ in range(count)]
+    for connection in connections:
+        connection.request("GET", "/version")
+        connection.getresponse().read()
+    members.processes[0].send_signal(signal.SIGSTOP)
+    for number, connection in enumerate(connections):
+        connection.request("POST", "/v3/kv/put", json.dumps({"key": encode(f"k{number}"), "value": encode("v")}))
+    members.processes[0].send_signal(signal.SIGCONT)
+    for connection in connections:
+        assert connection.getresponse().status == 200
+        connection.close()
+
+
+def create_znodes_at_once(port, count):
+    def framed(data):
+        return struct.pack(">i", len(data)) + data
+
+    with socket.create_connection(("127.0.0.1", port), 60) as session, session.makefile("rb") as responses:
+        def receive():
+            return responses.read(struct.unpack(">i", responses.read(4))[0])
+
+        session.sendall(framed(struct.pack(">iqiq", 0, 0, 40_000, 0) + framed(bytes(16))))
+        receive()
+        for_anyone = struct.pack(">ii", 1, 31) + framed(b"world") + framed(b"anyone")
+        session.sendall(b"".join(framed(struct.pack(">ii", xid, 1) + framed(b"/z%d" % xid) + framed(b"v")
+                                        + for_anyone + bytes(4)) for xid in range(1, count + 1)))
+        for _ in range(count):
+            assert struct.unpack_from(">iqi", receive())[2] == 0
+
+
+def a_revision_inside_an_entry_with_several_writes_is_restored(members, _model, directory):
+    directory = directory.with_name("shared-entries")
+    directory.mkdir()
+    single = Members(Path(tempfile.mkdtemp(dir=members.root)), members.stack, 31690)
+    single.peers = single.peers[:1]
+    port = int(single.clients[1].rpartition(":")[2])
+    single.start(0, f"--listen-zookeeper-urls=tcp://127.0.0.1:{port}")
+    single.wait_until_ready(0)
+    follower = Follower(members.stack, single.clients[:1], directory)
+    follower.wait_for(FULL_BACKUP)
+    model = Model(single.clients[0])
+    for write in (lambda: put_in_one_turn(single, 40), lambda: create_znodes_at_once(port, 40)):
+        write()
+        last = read_keys(model.url)[0]
+        model.state["revision"] = last
+        follower.wait_until_stored(model.put("marker"))
+        for at in (last - 2, last - 1):
+            found = restore(directory, str(at), members.root)
+            assert not isinstance(found, str), found
+            differing = dict(found["keys"].items() ^ read_keys(model.url, at)[1].items())
+            # A restore locks out the sessions.
+            assert all(key.startswith("/zookeeper/sessions/") for key in differing), (at, differing)
+    follower.stop()
+    single.kill(0)
+
+
 def main():
     print(f"KEELSON_SEED={SEED}", flush=True)
     with tempfile.TemporaryDirectory() as root, contextlib.ExitStack() as stack:
@@ -360,6 +421,7 @@ def main():
                          a_member_keeps_its_log_for_a_follower_and_a_gap_begins_a_new_backup,
                          a_backup_between_the_start_and_a_gap_does_not_displace_the_followed_one,
                          a_second_follower_is_refused_and_keep_spares_the_followed_backup,
+                         a_revision_inside_an_entry_with_several_writes_is_restored,
                          a_wiped_cluster_with_the_same_id_begins_a_new_backup_and_removes_none):
             scenario(members, model, directory)
             print("ok:", scenario.__name__.replace("_", " "), flush=True)

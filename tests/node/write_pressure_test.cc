@@ -70,7 +70,10 @@ class WritePressureTest : public ::testing::Test {
       for (size_t i = 0; i < cluster_->size(); ++i) {
         most[i].unflushed =
             std::max(most[i].unflushed, cluster_->node(i).store().unflushed_bytes());
-        most[i].log = std::max(most[i].log, LogBytes(i));
+        // For a member that receives a snapshot, the leader keeps as much log as the store has.
+        const uint64_t kept =
+            i == leader_ && cluster_->size() > 1 ? cluster_->node(i).store().disk_bytes() : 0;
+        most[i].log = std::max(most[i].log + kept, LogBytes(i)) - kept;
       }
     }
     Most all;

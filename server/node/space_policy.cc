@@ -132,6 +132,7 @@ void SpacePolicy::OnRoomChanged() {
 
 void SpacePolicy::TickSpace(Instant now) {
   const bool active = parts_.guard.Tick(now);
+  parts_.machine->store().ReleaseFlushed();
   if (now >= next_drop_) {
     next_drop_ = now + kDropInterval;
     parts_.keeper.WantDrop();

@@ -49,6 +49,7 @@ class KeyTable {
     Entry(KeyTable& table, std::string_view key) : Entry(table, key, table.Hash(key)) {}
     ~Entry() { shard_.FitSlots(); }
 
+    uint32_t hash() const { return hash_; }
     // Null if only the files can tell.
     const VersionPtr& version() const { return slot().version; }
     // The number that SetUnflushed was given, unless the version is flushed.
@@ -79,9 +80,9 @@ class KeyTable {
   // Fetches what overwriting `keys` will read into the processor's cache.
   void Prefetch(std::span<const std::string_view> keys);
   void Clear();
+  uint64_t Hash(std::string_view key) const;
 
  private:
-  uint64_t Hash(std::string_view key) const;
   Shard& ShardOf(uint64_t hash) { return shards_[(hash >> 32) & (shards_.size() - 1)]; }
 
   const uint64_t seed_;

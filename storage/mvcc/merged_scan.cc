@@ -126,7 +126,8 @@ absl::StatusOr<MergedScan::Found> MergedScan::TakeNext() {
 absl::StatusOr<MergedScan::Found> MergedScan::ShowLatest(bool is_in_files) {
   const Revision bound = reader_.bound_;
   std::optional<VersionPtr> newest;
-  if (below_.files == nullptr) newest = reader_.buffer_->Find(key(), bound, false);
+  if (below_.files == nullptr && (!is_in_files || reader_.buffer_->MayBeUnflushed(key())))
+    newest = reader_.buffer_->Find(key(), bound, false);
   if (!newest && (!is_in_files || IsOutdated())) {
     KEELSON_TRY_VALUE(found, reader_.ReadLatest(key()));
     return ShowVersion(std::move(found));

@@ -20,7 +20,7 @@ namespace {
 constexpr int kManyL0Files = 12;
 
 // How much faster disk work in the background may be while writers wait for it.
-constexpr uint64_t kHurry = 8;
+constexpr uint64_t kHurry = 4;
 
 absl::StatusOr<StoreState> ParseState(const RocksDb& db, const std::optional<std::string>& bytes) {
   StoreState state;
@@ -130,6 +130,10 @@ class StoreImpl : public MvccStore {
   uint64_t unflushed_bytes() const override { return *core_.unflushed_bytes; }
   uint64_t flush_bytes() const override { return core_.flush_bytes; }
   absl::StatusOr<std::unique_ptr<BackgroundJob>> StartFlush() override;
+  void ReleaseFlushed() override {
+    constexpr size_t kKeys = 2048;  // about a millisecond
+    if (!core_.batch_open && !core_.handed_over) core_.buffer->Release(kKeys);
+  }
   std::unique_ptr<BackgroundJob> StartDropHistory() override;
   bool has_more_to_drop() const override { return values_->has_work(); }
 

@@ -47,7 +47,7 @@ struct MvccOptions {
   uint64_t file_bytes = 64 << 20;    // target size of a table file
   uint64_t block_bytes = 4 << 10;
   uint64_t large_value_bytes = 2 << 10;  // From this size on, see ApplyBatch::KeepLargeValuesApart.
-  uint64_t background_bytes_per_second = 64 << 20;  // rate limit of flush and compaction; 0: none
+  uint64_t background_bytes_per_second = 128 << 20;  // of flushes and compactions; 0: no limit
   int compact_at_l0_files = 6;
   // Buckets of the count index are split above this many keys.
   int64_t count_bucket_keys = 2048;
@@ -122,6 +122,9 @@ class MvccStore {
   // REQUIRES: the previous flush job has ended. A failed job spends the store: close it, then open
   // it again once the disk is well.
   virtual absl::StatusOr<std::unique_ptr<BackgroundJob>> StartFlush() = 0;
+  // Moves some flushed versions to the cache, or frees them. Commits do the same, so this matters
+  // when the writes have ended. Call it several times a second.
+  virtual void ReleaseFlushed() = 0;
   // Drops history that no longer counts: below the flushed compaction revision and below what
   // any view can read. Null where there is nothing to drop. Files that a running compaction holds
   // are left to the next drop.

@@ -73,6 +73,9 @@ size_t RecordReader::Fetch(std::span<const std::string_view> keys) const {
 // The files of a spill can name a value that the store has not flushed yet.
 absl::StatusOr<VersionPtr> RecordReader::Complete(VersionPtr version) const {
   if (version == nullptr || !version->lacks_value()) return version;
+  VersionPtr cached =
+      buffer_->Find(version->key, kNewest, /*counts_as_use=*/false).value_or(nullptr);
+  if (cached != nullptr && cached->mod() == version->mod() && !cached->lacks_value()) return cached;
   if (auto change = buffer_->FindChange(version->mod())) return std::move(change->now);
   return StoredVersions(db()).ReadValue(*version);
 }

@@ -131,7 +131,7 @@ rocksdb::ColumnFamilyOptions RocksDb::FamilyOptions(Family family) const {
   rocksdb::ColumnFamilyOptions cf;
   cf.compression = rocksdb::kLZ4Compression;
   cf.target_file_size_base = options_.file_bytes;
-  cf.max_bytes_for_level_base = options_.file_bytes * 4;
+  cf.max_bytes_for_level_base = options_.file_bytes * 2;
   cf.level_compaction_dynamic_level_bytes = true;
   cf.level0_file_num_compaction_trigger = options_.compact_at_l0_files;
   // RocksDB never holds a write back: the loop must not wait. StartFlush sets the pace of the work

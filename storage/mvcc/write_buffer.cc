@@ -57,6 +57,7 @@ BufferedChange::Origin WriteBuffer::SetNewest(KeyTable::Entry& entry, const Vers
   }
   entry.SetUnflushed(version, static_cast<uint32_t>(newest.size()));
   newest.push_back(version);
+  changed_.Add(entry.hash());
   return place ? BufferedChange::Origin::kEarlier : BufferedChange::Origin::kFiles;
 }
 
@@ -106,6 +107,7 @@ void WriteBuffer::Freeze() {
   const std::lock_guard lock(mutex_);
   KEELSON_CHECK(frozen_ == nullptr, "one flush at a time");
   frozen_ = std::exchange(active_, std::move(next));
+  changed_.Freeze();
 }
 
 void WriteBuffer::ForgetCache() {
@@ -127,6 +129,7 @@ void WriteBuffer::Flushed() {
     flushed = std::move(frozen_);
     unreleased_.push_back(std::move(flushed->newest));
   }
+  changed_.ForgetFrozen();
   flushed_layers_.push_front({flushed->records, flushed->records->memory()});
   for (auto& changes = flushed->changes; changes.size() > kFetchAhead; changes.pop_front()) {
     FetchVersion(changes[kFetchAhead].now.get(), 2);

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "absl/container/btree_set.h"
+#include "storage/mvcc/changed_keys.h"
 #include "storage/mvcc/codec.h"
 #include "storage/mvcc/key_table.h"
 #include "storage/mvcc/record_layer.h"
@@ -100,6 +101,10 @@ class WriteBuffer {
   // Grows before anything leaves the buffer. What was read from the files at an older count may
   // be outdated, even if the buffer knows nothing newer.
   uint64_t flushes() const { return flushes_.load(); }
+  // If this is false, the files have all changes of the key that were committed before the call.
+  bool MayBeUnflushed(std::string_view key) const {
+    return changed_.MayHave(static_cast<uint32_t>(table_.Hash(key)));
+  }
   // Returns nothing if only the files can tell, and null if the key has no record at `bound`. The
   // version is above `bound` if the rest of the way back is in the files.
   std::optional<VersionPtr> Find(std::string_view key, Revision bound, bool counts_as_use);
@@ -123,6 +128,7 @@ class WriteBuffer {
 
   const std::shared_ptr<RocksDb> db_;
   KeyTable table_;
+  ChangedKeys changed_;
   std::atomic<uint64_t> flushes_{0};
   std::deque<FlushedLayer> flushed_layers_;  // newest first; for the flush
   std::vector<VersionPtr> releasing_;        // for the writer

@@ -131,6 +131,19 @@ TEST(FlushTest, HistoryIsNotWrittenASecondTime) {
   EXPECT_LT(compactions, 10);
 }
 
+TEST(FlushTest, TheMemoryOfAFlushComesBackWithoutFurtherCommits) {
+  StoreHarness store;
+  store.options().recent_bytes = 0;
+  store.Open();
+  store.Put("key", "value");
+  store->ReleaseFlushed();
+  EXPECT_NE(store->FindRecent("key"), nullptr);
+  ASSERT_EQ(store.Flush(), absl::OkStatus());
+  store->ReleaseFlushed();
+  EXPECT_EQ(store->FindRecent("key"), nullptr);
+  EXPECT_EQ(store.Value("key"), "value");
+}
+
 TEST(FlushTest, RestartsLeaveNoFilesBehind) {
   BeforeFlush one;
   one.store.Open();

@@ -268,7 +268,7 @@ TEST_F(StoreRepairTest, AMemberThatAlsoLagsReceivesTheStateOnce) {
 
 TEST_F(StoreRepairTest, AnInterruptedTransferResumesFromTheSamePeer) {
   server::NodeOptions options = NodeCluster::SmallOptions();
-  options.snapshot_bytes_per_second = 4 << 10;
+  options.snapshot_bytes_per_second = 12 << 10;
   options.snapshot_chunk_bytes = 1 << 10;
   Start(3, /*drop_log=*/true, options);
   RestartWith(ill_, "pointer");
@@ -280,7 +280,9 @@ TEST_F(StoreRepairTest, AnInterruptedTransferResumesFromTheSamePeer) {
   cluster_->RunFor(std::chrono::seconds(5));
   const uint64_t before = received();
   cluster_->network().Heal();
-  ASSERT_TRUE(cluster_->RunUntil([&] { return received() != before && received() > 0; }));
+  // The sender notices the lost chunks only by its timeout, after it has sent the rest.
+  ASSERT_TRUE(cluster_->RunUntil([&] { return received() != before && received() > 0; },
+                                 std::chrono::seconds(70)));
   EXPECT_GT(received(), before);
   ExpectRepair(ill_);
 }

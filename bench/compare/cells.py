@@ -22,7 +22,7 @@ class Settings:
     seconds: float = 5
     warmup: float = 1
     keys: int = 200_000
-    cache_mib: int = 128  # kvd's caches and its write buffer together
+    cache_mib: int = 192  # kvd's caches and its write buffer together
     values: str = "json"
     value_size: int = 256
     big_keys: int = 1_000_000

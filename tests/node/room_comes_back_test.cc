@@ -41,6 +41,11 @@ class LittleRoomTest : public ::testing::Test {
 
 // It would spend the store, and the next generation would open and begin it again.
 TEST_F(LittleRoomTest, AStoreThatOpensBeginsNoCompactionThatHasNoRoom) {
+  // A compaction is large only if the values lie in the records.
+  member().next_options().thresholds.store.large_value_bytes = UINT64_MAX;
+  member().next_options().thresholds.store.compact_at_l0_files = 4;
+  member().Crash();
+  ASSERT_TRUE(member().Start().ok());
   PutValues(200);
   member().disk().LeaveFree(1 << 20);
   cluster_.RunFor(std::chrono::seconds(1));

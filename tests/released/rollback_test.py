@@ -91,6 +91,8 @@ class RollbackTest(servers.ClusterTest):
     def run_client(self, kind):
         while not self.stopping.is_set():
             key, value, begin = b64(f"k{random.randrange(3)}"), f"{next(self.numbers):08}", time.monotonic()
+            if kind is put and value.endswith("0"):
+                value *= 400  # After the finalize, the store keeps such a value apart.
             try:
                 value, revision = kind(random.choice(self.members), key, value)
                 self.calls.append(Call(kind, key, value, begin, time.monotonic(), revision))
@@ -124,6 +126,8 @@ class RollbackTest(servers.ClusterTest):
         for first in range(0, 20_000, 2000):
             v3(member, "kv/txn", success=[{"request_put": {"key": b64(f"leased/{number}"), "value": "A" * 400, "lease": lease}}
                                           for number in range(first, first + 2000)])
+        for number in range(36):  # The members flush, so that the other version must read their tables.
+            v3(member, "kv/put", key=b64(f"large/{number % 4}"), value="A" * 1_300_000)
         return int(v3(member, "lease/revoke", ID=lease)["header"]["revision"])
 
     def install(self, programs):

@@ -16,7 +16,7 @@ template <typename Object>
 class RefPtr {
  public:
   RefPtr() = default;
-  RefPtr(std::nullptr_t) {}
+  RefPtr(std::nullptr_t) {}  // NOLINT(google-explicit-constructor): as any pointer
   // Takes over one reference.
   explicit RefPtr(const Object* object) : object_(object) {}
   RefPtr(const RefPtr& other) : object_(other.object_) {
@@ -24,6 +24,7 @@ class RefPtr {
   }
   RefPtr(RefPtr&& other) noexcept : object_(other.release()) {}
   template <std::derived_from<Object> Derived>
+  // NOLINTNEXTLINE(google-explicit-constructor): as any pointer
   RefPtr(RefPtr<Derived> other) : object_(other.release()) {}
   RefPtr& operator=(RefPtr other) noexcept {
     std::swap(object_, other.object_);

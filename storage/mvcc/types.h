@@ -42,7 +42,7 @@ struct KeyValueRef {
   int64_t lease = 0;
 
   KeyValueRef() = default;
-  KeyValueRef(const KeyValue& kv)
+  KeyValueRef(const KeyValue& kv)  // NOLINT(google-explicit-constructor): as a string_view
       : key(kv.key),
         value(kv.value),
         create_revision(kv.create_revision),

@@ -54,6 +54,7 @@ Step RandomOther(std::mt19937_64& random, const KeySpace& space, const Model& mo
 
 std::vector<KeyValue> Values(const std::vector<KeyValuePtr>& pairs) {
   std::vector<KeyValue> result;
+  result.reserve(pairs.size());
   for (const KeyValuePtr& kv : pairs) result.push_back(CopyPair(*kv));
   return result;
 }

@@ -21,7 +21,8 @@ std::string MissingText(const model::ClusterView& view, const std::string& name,
   return absl::StrCat(
       "the data of ", name, " was on ", host,
       view.hosts().contains(host) ? ", which no longer has it" : ", which has left the cluster",
-      model::IsFenced(view, host) ? "; " : "; bring it back, ",
+      model::IsFenced(view, host) ? "; admit it again with `kvctl node add`, "
+                                  : "; bring it back, ",
       "restore a backup with `kvctl volume restore`, or start empty with `kvctl "
       "up --new-volume ",
       name, "`");

@@ -27,8 +27,8 @@ absl::StatusOr<std::set<std::string>> ChooseMembers(std::vector<Candidate> candi
     if (state == Candidate::State::kUnreachable) {
       return absl::FailedPreconditionError(absl::StrCat(
           name,
-          " has to become a member of the store, but SSH does not reach it; bring it back, or "
-          "add another machine with `kvctl node add`"));
+          " has to become a member of the store, but SSH does not reach it, or it is revoked; "
+          "name it or another machine in `kvctl node add`"));
     }
     if (state == Candidate::State::kSilentVoter) silent.push_back(name);
     chosen.insert(name);

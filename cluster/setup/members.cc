@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/try.h"
+#include "cluster/model/restore_marks.h"
 #include "cluster/setup/member_plan.h"
 #include "cluster/setup/protocols.h"
 
@@ -29,6 +30,18 @@ absl::Status RefuseUnknownMembers(const std::vector<client::Member>& members, co
         "If the member was added by hand, remove it with `kvctl member remove`"));
   }
   return absl::OkStatus();
+}
+
+// A fenced or revoked machine gets the store and its secret only if the user names it.
+absl::StatusOr<bool> IsShutOut(const client::Client& client, const Machine& machine,
+                               const std::vector<client::JoinedIdentity>& identities) {
+  if (machine.named || !machine.ssh) return false;
+  if (machine.facts.has_identity &&
+      std::ranges::count(identities, machine.place.name, &client::JoinedIdentity::name) == 0)
+    return true;
+  KEELSON_TRY_VALUE(fence,
+                    client.kv().Get(client::KeyRange::Key(model::kFencedKeys + machine.label())));
+  return !fence.kvs.empty();
 }
 
 struct MemberProtocols {
@@ -63,6 +76,7 @@ absl::StatusOr<Members> Members::Plan(const Context& context, const client::Clie
   using State = Candidate::State;
   KEELSON_TRY_VALUE(list, client.cluster().List());
   KEELSON_TRY(RefuseUnknownMembers(list.members, fleet));
+  KEELSON_TRY_VALUE(identities, client.authority().List());
   Members plan(context, fleet);
   std::vector<Candidate> candidates;
   for (const Machine& machine : fleet) {
@@ -74,6 +88,8 @@ absl::StatusOr<Members> Members::Plan(const Context& context, const client::Clie
       if (!member->is_learner && !wiped) state = State::kSilentVoter;
       if (CheckMember(client, *member).ok()) state = State::kHealthyVoter;
     }
+    KEELSON_TRY_VALUE(is_shut_out, IsShutOut(client, machine, identities));
+    if (is_shut_out && state > State::kSilentVoter) state = State::kUnreachable;
     if (state <= State::kSilentVoter) plan.voting_.insert(machine.place.name);
     if (state == State::kHealthyVoter) plan.healthy_.insert(machine.place.name);
     if (state <= State::kSilentVoter && machine.behind_nat) {

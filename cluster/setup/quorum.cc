@@ -250,6 +250,17 @@ class QuorumRestorer {
     return chosen.Run({"forget_fenced"});
   }
 
+  // Until their leases end, all commands would show these hosts and their containers as running.
+  absl::Status CheckFencedAreLost(const client::Client& store) const {
+    KEELSON_TRY_VALUE(view, ReadCurrentView(store));
+    for (const Machine& machine : fleet_) {
+      if (model::IsFenced(view, machine.label()) && view.IsLive(machine.label()))
+        return absl::FailedPreconditionError(machine.label() +
+                                             " is fenced, but its lease has not expired yet");
+    }
+    return absl::OkStatus();
+  }
+
   absl::StatusOr<Nodes> Finish(const Machine& chosen) {
     const std::vector<std::string> endpoints = {chosen.client_url()};
     // The user's certificate may have expired while no member could renew it.
@@ -267,6 +278,7 @@ class QuorumRestorer {
     KEELSON_TRY_VALUE(recorded, ReadInventory(*store));
     KEELSON_TRY(AddRecorded(std::move(recorded)));
     KEELSON_TRY(RevokeFenced(*store, chosen));
+    KEELSON_TRY(context_.Wait([&] { return CheckFencedAreLost(*store); }));
     KEELSON_TRY_VALUE(nodes, ReconcileNodes(context_, *store, fleet_));
 
     // The chosen member has left the store again if its machine was being removed.

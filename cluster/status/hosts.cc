@@ -48,11 +48,12 @@ std::pair<const char*, const char*> CheckAndAdviceFor(model::HostProblem::Kind k
 }
 
 std::string AdviceOnLoss(const model::ClusterView& view, const std::string& name) {
-  return absl::StrCat(
-      model::IsFenced(view, name)
-          ? "Leave the machine off: it is fenced, and could form the former store again. Add"
-          : "Start the machine and its kvagent. If it is gone for good, add",
-      " a new one, and then run `kvctl node rm ", name, "`.");
+  return absl::StrCat(model::IsFenced(view, name)
+                          ? "Leave the machine off: it is fenced, and could form the former store "
+                            "again. To use it or its volumes, start no other fenced machine, and "
+                            "admit it with `kvctl node add`. Otherwise add"
+                          : "Start the machine and its kvagent. If it is gone for good, add",
+                      " a new one, and then run `kvctl node rm ", name, "`.");
 }
 
 Problem LossOf(const model::ClusterView& view, const std::string& name, const model::HostView& host,

@@ -32,8 +32,10 @@ void AddIfUnavailable(const model::ClusterView& view, const model::VolumeCopy& c
   const bool is_out_of_reach = copy.state == State::kValid && !view.IsLive(copy.host) &&
                                !record.mirror && !record.removed && !record.owner.is_global();
   if (!is_missing && !is_out_of_reach) return;
-  std::string advice = model::IsFenced(view, copy.host) ? "Leave the fenced host off. "
-                                                        : "Bring the host or its disk back. ";
+  std::string advice = model::IsFenced(view, copy.host)
+                           ? "If the fenced host still has the data, start it while all other "
+                             "fenced machines are off, and admit it with `kvctl node add`. "
+                           : "Bring the host or its disk back. ";
   advice += AdviceOnBackup(view, record.owner.app(), copy.name);
   if (is_missing)
     absl::StrAppend(&advice, " To give the data up, run `kvctl volume rm ", ShellWord(copy.name),

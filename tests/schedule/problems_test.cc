@@ -366,7 +366,7 @@ class RestoreProblemsTest : public ProblemsTest {
 TEST_F(RestoreProblemsTest, OnlyALostHostThatIsNotFencedIsToBeStarted) {
   cluster_.Put(std::string(model::kFencedKeys) + "h2", "");
   EXPECT_THAT(AdviceOn("h2"), ElementsAre(HasSubstr("Leave the machine off"),
-                                          HasSubstr("Leave the fenced host off")));
+                                          HasSubstr("admit it with `kvctl node add`")));
   EXPECT_THAT(AdviceOn("h3"), ElementsAre(HasSubstr("Start the machine")));
 }
 

@@ -127,14 +127,15 @@ class MirrorWarnings {
     const bool fenced = absl::c_any_of(
         mirror_.hosts(), [this](const std::string& host) { return model::IsFenced(view_, host); });
     if (commands.empty() && fenced)
-      return "No live host has a complete copy. Bring back a host that is not fenced, or restore a "
-             "backup.";
+      return "No live host has a complete copy. Bring back only one fenced host at a time, and "
+             "admit it with `kvctl node add`, or restore a backup.";
     if (commands.empty())
       return "No live host has a complete copy. Bring a host back, or restore a backup.";
-    return absl::StrCat(fenced ? "Leave the fenced host off." : "Bring the host back.",
-                        " To continue from a copy and lose the writes that it lacks, run ",
-                        absl::StrJoin(commands, " or "),
-                        ". Without --force, the command only describes the loss.");
+    return absl::StrCat(
+        fenced ? "Start no other fenced machine, and admit the host again with `kvctl node add`."
+               : "Bring the host back.",
+        " To continue from a copy and lose the writes that it lacks, run ",
+        absl::StrJoin(commands, " or "), ". Without --force, the command only describes the loss.");
   }
 
   std::string AdviceIfNotCurrent(State state) const {

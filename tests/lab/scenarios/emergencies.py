@@ -231,7 +231,6 @@ def restore_despite_interruptions(site: Provider) -> int:
 
 
 def require_fenced(site: Provider, lost: list[RentedMachine]) -> None:
-    await_lost(site, len(lost))
     report = site.kvctl("doctor", check=False).stdout
     require(report.count("Leave the machine off") == len(lost) and "unfinished" not in report,
             f"doctor does not name the fenced machines:\n{report}")
@@ -284,4 +283,22 @@ def quorum_of_released(programs: Path) -> str:
             "openssl x509 -checkend 0 -in /root/.config/keelson/default/cert.pem", check=False).returncode == 1, 30, 1)
         site.kvctl(*RESTORE_QUORUM, "--fenced", "h1,h2", "--yes", survivor.login)
         require("hello" in site.kvctl("get", "greeting").stdout, "a write is lost")
+        require(site.kvctl("doctor", check=False).stdout.count("Leave the machine off") == 2,
+                "just after the restore, doctor does not name the fenced machines")
+        return ""
+
+
+@scenario("init-fenced", "a fenced machine that is on becomes a member only when `node add` names it")
+def fenced_machine(programs: Path) -> str:
+    with provider(programs, 3) as site:
+        *lost, survivor = site.machines
+        site.kvctl("init", *logins(site))
+        for machine in lost:
+            machine.power_off()
+        site.kvctl(*RESTORE_QUORUM, "--fenced", "h1,h2", "--yes", survivor.login)
+        require_fenced(site, lost)
+        site.kvctl("node", "add", lost[0].login)
+        require(lost[1].address not in site.kvctl("member", "list").stdout, "the fenced h2 has become a member")
+        site.kvctl("node", "add", lost[1].login)
+        require_members(site, *site.machines)
         return ""

@@ -143,9 +143,14 @@ class Kvd::Impl {
 
   absl::Status Run() {
     TellWaiting();
+    const auto flush = [this] { front_end_->FlushDirty(); };
     while (loop_.BeginTurn()) {
-      services_->EndTurn([this] { front_end_->FlushDirty(); });
+      front_end_->EndHeldTurn();
+      services_->EndTurn(flush);
+      // Writing a response may have started the next request of its connection.
+      if (front_end_->EndHeldTurn()) services_->EndTurn(flush);
       loop_.EndTurn();
+      front_end_->HoldTurnEnd(loop_.has_lone_events());
     }
     // A removed member would otherwise join again, and forget the signal.
     if (flags_.auto_join && signalled_ && IsMemberRemoved(result_)) return absl::OkStatus();

@@ -20,6 +20,7 @@ int64_t ReadClock(clockid_t clock) {
 // Handlers between two looks at the clock while a turn gathers work.
 constexpr int kHandlersPerClockRead = 4;
 
+constexpr int kLoneHandlers = 4;  // A lone put has two followers, the log and a timer.
 constexpr int kLonePolls = 32;
 constexpr uint64_t kTurnsPerPoll = 7;
 
@@ -133,11 +134,11 @@ bool AsioLoop::WaitForWork() {
   return true;
 }
 
+bool AsioLoop::has_lone_events() const { return lone_polls_ == kLonePolls; }
+
 // While events come one by one, a look for further ones is a system call that only delays the
 // response. One turn in a few still looks, to notice when the load grows.
-bool AsioLoop::SkipsPoll() const {
-  return lone_polls_ == kLonePolls && turns_ % kTurnsPerPoll != 0;
-}
+bool AsioLoop::SkipsPoll() const { return has_lone_events() && turns_ % kTurnsPerPoll != 0; }
 
 // Returns whether a handler ran.
 bool AsioLoop::PollBriefly(Instant began) {
@@ -179,7 +180,7 @@ void AsioLoop::RunReadyHandlers() {
   const int64_t end = stage_started_ + options_.turn_budget.count();
   lone_polls_ = std::min(lone_polls_ + 1, kLonePolls);
   for (int n = 1; context_.poll_one() > 0; ++n) {
-    if (n > 2) lone_polls_ = 0;
+    if (n > kLoneHandlers) lone_polls_ = 0;
     if (n % kHandlersPerClockRead == 0 && ReadClock(CLOCK_MONOTONIC) >= end) return;
   }
 }
@@ -204,6 +205,7 @@ void AsioLoop::EndTurn() {
   CloseStage(now);
   const LoopStall stall{worst_stage_, Duration(worst_took_), Duration(now - Now().nanos)};
   worst_took_ = 0;
+  if (stall.turn_took >= options_.turn_budget) lone_polls_ = 0;
   busy_poll_.Worked(stall.turn_took);
   if (stall.turn_took >= options_.stall_threshold && options_.on_stall) options_.on_stall(stall);
 }

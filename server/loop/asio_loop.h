@@ -74,6 +74,8 @@ class AsioLoop final : public Loop {
   // Ends Run after the current turn.
   void Stop();
 
+  // Whether events have lately come one by one, so that there is nothing to batch.
+  bool has_lone_events() const;
   uint64_t turns() const { return turns_; }
 
  private:
@@ -97,7 +99,7 @@ class AsioLoop final : public Loop {
   bool stopping_ = false;
   uint64_t turns_ = 0;
   BusyPoll busy_poll_;
-  int lone_polls_ = 0;  // polls in a row that have found at most two handlers
+  int lone_polls_ = 0;  // polls in a row that have found at most kLoneHandlers
 
   asio::steady_timer wake_timer_;
   int64_t armed_for_ = INT64_MAX;  // what wake_timer_ waits for; MAX: it does not

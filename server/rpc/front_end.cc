@@ -44,6 +44,8 @@ class FrontEnd::Impl final : public ConnectionHost,
   void Adopt(OwnedFd socket, int family, TlsPort* tls);
   void CloseWhere(const std::function<bool(const CallerCertificate&)>& is_ended);
   void FlushDirty();
+  void HoldTurnEnd(bool holds);
+  bool EndHeldTurn();
   void Shutdown(std::chrono::milliseconds grace, std::function<void()> done);
   void Close();
   FrontEndStats stats() const;
@@ -75,6 +77,8 @@ class FrontEnd::Impl final : public ConnectionHost,
   std::unique_ptr<Grace> grace_;
   std::function<void()> done_;
   bool turn_end_posted_ = false;
+  bool holds_turn_end_ = false;
+  bool is_held_end_due_ = false;
 };
 
 // The end of a shutdown's patience.
@@ -181,10 +185,23 @@ void FrontEnd::Impl::OnClosed(Connection& connection) {
 
 // Posted behind the handlers that are ready now, so all that they queue leaves together.
 void FrontEnd::Impl::PostTurnEnd() {
-  if (std::exchange(turn_end_posted_, true)) return;
+  is_held_end_due_ = holds_turn_end_;
+  if (holds_turn_end_ || std::exchange(turn_end_posted_, true)) return;
   asio::post(loop_, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->EndTurn();
   });
+}
+
+void FrontEnd::Impl::HoldTurnEnd(bool holds) {
+  holds_turn_end_ = false;
+  if (is_held_end_due_) PostTurnEnd();
+  holds_turn_end_ = holds;
+}
+
+bool FrontEnd::Impl::EndHeldTurn() {
+  if (!std::exchange(is_held_end_due_, false) || turn_end_posted_) return false;
+  EndTurn();
+  return true;
 }
 
 void FrontEnd::Impl::EndTurn() {
@@ -284,6 +301,10 @@ void FrontEnd::CloseWhere(const std::function<bool(const CallerCertificate&)>& i
 std::vector<std::string> FrontEnd::addresses() const { return impl_->addresses(); }
 
 void FrontEnd::FlushDirty() { impl_->FlushDirty(); }
+
+void FrontEnd::HoldTurnEnd(bool holds) { impl_->HoldTurnEnd(holds); }
+
+bool FrontEnd::EndHeldTurn() { return impl_->EndHeldTurn(); }
 
 void FrontEnd::Shutdown(std::chrono::milliseconds grace, std::function<void()> done) {
   impl_->Shutdown(grace, std::move(done));

@@ -60,6 +60,11 @@ class FrontEnd {
   // itself at the end of each loop turn; a node that ends its turn earlier may call it.
   // May call handlers' on_writable and on_end. REQUIRES: not called from inside a handler.
   void FlushDirty();
+  // The end of a turn is usually posted, for which Asio polls the sockets once more. While it is
+  // held, the owner calls EndHeldTurn instead, which returns whether anything was due. The owner
+  // calls HoldTurnEnd before each wait: it posts an end that is still due.
+  void HoldTurnEnd(bool holds);
+  bool EndHeldTurn();
 
   // Stops accepting, tells clients to go (GOAWAY), lets open calls end for `grace`, then ends them.
   // Calls `done` once, on the loop, when the last connection is closed. A second call only shortens

@@ -50,6 +50,25 @@ TEST(FrontEndTest, ListenErrorsNameTheEndpoint) {
   EXPECT_THAT(std::string(status.message()), ::testing::HasSubstr(taken));
 }
 
+TEST(FrontEndTest, AHeldEndOfATurnRunsWhenItsOwnerAsksOrIsPostedBeforeTheNextWait) {
+  for (const bool owner_asks : {true, false}) {
+    asio::io_context loop;
+    TestMethods methods;
+    TestEndpoints endpoints;
+    FrontEnd front_end(loop, {}, methods, endpoints);
+    bool has_ended = false;
+    front_end.HoldTurnEnd(true);
+    front_end.Shutdown(seconds(60), [&] { has_ended = true; });
+    EXPECT_EQ(loop.poll(), 0);
+    if (owner_asks) front_end.EndHeldTurn();
+    EXPECT_EQ(has_ended, owner_asks);
+    front_end.HoldTurnEnd(true);
+    loop.restart();
+    loop.poll();
+    EXPECT_TRUE(has_ended);
+  }
+}
+
 TEST(FrontEndTest, Http1AndHttp2ShareThePort) {
   LoopThread server;
   AddEcho(server);

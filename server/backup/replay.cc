@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "proto/keelson/backup_files.h"
 #include "proto/keelson/entry.pb.h"
 #include "server/apply/plain_puts.h"
@@ -22,10 +23,14 @@ constexpr int kReplayEntryDepth = 120;  // as Machine allows
 // No loop waits for the replay, so no entry counts as large.
 constexpr SliceLimits kReplaySlice{.entries = 4096, .entry_work = 0};
 
+// Without the drops, the store would need room for all history of the chain.
 absl::Status FlushReplayed(storage::MvccStore& store) {
-  auto flush = store.StartFlush();
-  if (!flush.ok()) return flush.status();
-  return *flush != nullptr ? (*flush)->Run() : absl::OkStatus();
+  KEELSON_TRY_VALUE(flush, store.StartFlush());
+  if (flush != nullptr) KEELSON_TRY(flush->Run());
+  do {
+    if (const auto drop = store.StartDropHistory()) KEELSON_TRY(drop->Run());
+  } while (store.has_more_to_drop());
+  return absl::OkStatus();
 }
 
 absl::Status CompareHashes(const v1::StateHash& recorded, const v1::StateHash& found) {

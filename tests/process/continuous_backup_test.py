@@ -397,6 +397,28 @@ def a_revision_inside_an_entry_with_several_writes_is_restored(members, _model, 
     single.kill(0)
 
 
+def a_restore_frees_the_history_that_the_cluster_has_compacted(members, _model, directory):
+    directory = directory.with_name("compacted")
+    directory.mkdir()
+    single = Members(Path(tempfile.mkdtemp(dir=members.root)), members.stack, 31690)
+    single.peers, url = single.peers[:1], single.clients[0]
+    single.start(0)
+    single.wait_until_ready(0)
+    follower = Follower(members.stack, [url], directory)
+    follower.wait_for(FULL_BACKUP)
+    for _ in range(40):
+        written = call(url, "kv/put", key=encode("large"), value=encode("x" * 1000000))
+    call(url, "kv/compaction", revision=written["header"]["revision"])
+    call(url, "kv/put", key=encode("marker"), value=encode("after the compaction"))
+    follower.wait_until_stored("after the compaction")
+    follower.stop()
+    single.kill(0)
+    restored = single.root / "restored"
+    subprocess.run([BIN / "kvd", "snapshot", "restore", directory, "--at", "latest", f"--data-dir={restored}"],
+                   capture_output=True, timeout=60, check=True)
+    assert 0 < sum(table.stat().st_size for table in restored.rglob("*.sst")) < 10_000_000
+
+
 def main():
     print(f"KEELSON_SEED={SEED}", flush=True)
     with tempfile.TemporaryDirectory() as root, contextlib.ExitStack() as stack:
@@ -422,6 +444,7 @@ def main():
                          a_backup_between_the_start_and_a_gap_does_not_displace_the_followed_one,
                          a_second_follower_is_refused_and_keep_spares_the_followed_backup,
                          a_revision_inside_an_entry_with_several_writes_is_restored,
+                         a_restore_frees_the_history_that_the_cluster_has_compacted,
                          a_wiped_cluster_with_the_same_id_begins_a_new_backup_and_removes_none):
             scenario(members, model, directory)
             print("ok:", scenario.__name__.replace("_", " "), flush=True)

@@ -160,9 +160,10 @@ void SpacePolicy::PauseCompactionsWithoutRoom() {
   const uint64_t beside = flush + context_.options.disk_reserve_bytes / 4;
   store.PauseCompactions(!parts_.guard.HasRoomFor(store.disk_bytes() + beside) &&
                          !parts_.guard.HasRoomFor(store.next_compaction_bytes() + beside));
-  const uint64_t taken = beside + store.compacting_bytes();
-  store.SetDiskRoom(parts_.guard.HasRoomFor(taken) ? parts_.guard.free_bytes() - taken : 0,
-                    parts_.guard.full());
+  // Rewrites of values may take half of the last room, because only they bring more of it back.
+  const uint64_t taken = flush + store.compacting_bytes();
+  const uint64_t room = parts_.guard.HasRoomFor(taken) ? parts_.guard.free_bytes() - taken : 0;
+  store.SetDiskRoom(room - std::min(room / 2, beside - flush), parts_.guard.full());
 }
 
 void SpacePolicy::RetryWhatFoundNoRoom() {

@@ -56,7 +56,7 @@ absl::StatusOr<PutResult> ApplyBatch::Put(std::string_view key, std::string_view
 absl::StatusOr<KeyValuePtr> ApplyBatch::Delete(std::string_view key) { return batch_->Delete(key); }
 
 absl::Status ApplyBatch::ForEach(const KeyRange& range, PairVisitor visit) {
-  return batch_->ForEachVersion(range, [visit](const VersionPtr& one) { return visit(*one); });
+  return batch_->ForEach(range, visit);
 }
 
 absl::StatusOr<int64_t> ApplyBatch::DeleteRange(

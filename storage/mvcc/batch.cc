@@ -12,7 +12,7 @@ namespace keelson::storage {
 namespace {
 
 uint64_t LiveBytes(const Version& pair) {
-  return kRecordOverheadBytes + pair.key.size() + pair.value.size();
+  return kRecordOverheadBytes + pair.key.size() + ValueBytes(pair);
 }
 
 constexpr char kTooMuchWorkText[] = "the request is too large for one step";
@@ -45,7 +45,7 @@ Batch::~Batch() {
 void Batch::HandOver(uint64_t disk_room) {
   KEELSON_CHECK(work_ == 0 && !request_open_, "a batch changes hands before its first request");
   if (core_->view == nullptr) core_->view = std::make_shared<ViewState>(*core_);
-  core_->handed_over = true;
+  core_->handed_over = may_omit_changes_ = true;
   const MvccOptions& options = core_->db->options();
   if (!options.metadata_in_memory && disk_room > options.spill_bytes) spill_room_ = disk_room;
 }
@@ -53,6 +53,7 @@ void Batch::HandOver(uint64_t disk_room) {
 void Batch::KeepInMemory() {
   KEELSON_CHECK(spill_ == nullptr, "nothing has spilled yet");
   spill_room_ = 0;
+  may_omit_changes_ = false;
 }
 
 absl::Status Batch::Charge(uint64_t units) {
@@ -177,10 +178,19 @@ absl::StatusOr<PutResult> Batch::Put(std::string_view key, std::string_view valu
   return result;
 }
 
+// The history names a large value only by its size, so a large delete neither reads nor holds them.
+bool Batch::OmitsReplacedValues() const {
+  return may_omit_changes_ &&
+         state_.undo_bytes - core_->state.undo_bytes >= core_->db->options().spill_bytes;
+}
+
 absl::Status Batch::Remove(const VersionPtr& pair) {
+  KEELSON_TRY_VALUE(replaced, pair->is_apart() && OmitsReplacedValues()
+                                  ? DecodeVersion(pair->stored_record(), pair->key)
+                                  : Complete(pair));
   const Revision mod = next_change();
   Install(MakeTombstone(pair->key, mod, PushVersion(pair.get(), mod, state_.compact_revision)),
-          pair);
+          std::move(replaced));
   return SpillIfLarge();
 }
 

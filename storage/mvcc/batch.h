@@ -50,8 +50,7 @@ class Batch {
   absl::StatusOr<int64_t> Count(const KeyRange& range, int64_t at);
   absl::StatusOr<PutResult> Put(std::string_view key, std::string_view value, int64_t lease);
   absl::StatusOr<KeyValuePtr> Delete(std::string_view key);
-  absl::Status ForEachVersion(KeyRange range,
-                              absl::FunctionRef<absl::Status(const VersionPtr&)> visit);
+  absl::Status ForEach(const KeyRange& range, ApplyBatch::PairVisitor visit);
   absl::StatusOr<int64_t> DeleteRange(const KeyRange& range,
                                       const std::function<void(const KeyValueRef&)>& removed);
   absl::Status SetCompactRevision(int64_t revision);
@@ -92,7 +91,7 @@ class Batch {
 
   // The newest version of `key`, which may be a tombstone or null.
   absl::StatusOr<VersionPtr> Load(std::string_view key, RecordReader::Cache cache);
-  // The version that counts at `at` (<= 0: now).
+  // The version that counts at `at` (<= 0: now). It may lack its value, as may those of the walks.
   absl::StatusOr<VersionPtr> GoBack(VersionPtr version, int64_t at);
   absl::StatusOr<VersionPtr> Complete(VersionPtr version);
   absl::Status CheckRevision(int64_t at) const;
@@ -100,15 +99,18 @@ class Batch {
   // Calls visit(pair) in key order for each pair of the range at `at`, until it returns false.
   template <typename Visit>
   absl::Status Walk(const KeyRange& range, int64_t at, Visit visit);
+  absl::Status ForEachVersion(KeyRange range,
+                              absl::FunctionRef<absl::Status(const VersionPtr&)> visit);
 
   Revision next_change() const { return {state_.revision + 1, sub_}; }
   bool GoesApart(const KeyValueRef& pair) const;
   void Install(VersionPtr now, VersionPtr replaced);
+  bool OmitsReplacedValues() const;
   absl::Status Remove(const VersionPtr& pair);
   void NoteSizeAndLease(const Version& now, const VersionPtr& replaced);
   void KeepRequest();
 
-  static Change ChangeOf(const BufferedChange& change);
+  void TotalPending();
   void WriteRecords();
   void NoteKey(std::string_view key, bool exists);
   void NoteChanges();
@@ -123,6 +125,7 @@ class Batch {
   void AbortSpilled();
   absl::Status PrepareSpilled();
   absl::Status NoteSpilled();
+  absl::Status ForgetIngested();
 
   StoreCore* const core_;
   WriteBuffer* buffer_;                   // the store's, or that of the spill
@@ -144,6 +147,7 @@ class Batch {
   uint64_t work_ = 0;
   uint64_t limit_ = UINT64_MAX;  // of work_
 
+  bool may_omit_changes_ = false;  // from the result; the history has them
   uint64_t spill_room_ = 0;
   std::unique_ptr<Spill> spill_;  // has all changes, if it exists
   absl::Status spill_failure_;    // Prepare returns it, whatever the request has made of it.

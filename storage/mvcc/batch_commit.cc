@@ -73,8 +73,12 @@ void Batch::WriteRecords() {
   if (configuration_) set(kMeta, kConfigurationKey, configuration_);
 }
 
-Change Batch::ChangeOf(const BufferedChange& change) {
-  return {change.now->mod(), change.now->deleted(), change.now, PairOf(change.replaced)};
+void Batch::TotalPending() {
+  if (!result_.spilled) result_.spilled = SpilledChanges{.first_revision = base_revision_ + 1};
+  for (size_t i = 0; i < pending_count(); ++i) {
+    const VersionPtr& now = pending(i).now;
+    result_.spilled->totals.Add({now->mod(), now->deleted(), now, nullptr});
+  }
 }
 
 void Batch::NoteKey(std::string_view key, bool exists) {
@@ -86,11 +90,14 @@ void Batch::NoteChanges() {
   // Before the requests, which may remove these keys again.
   for (const auto& [key, more] : taken_over_) core_->counts.Add(key, more, state_.revision);
   const size_t count = pending_count();
-  result_.changes.reserve(count);
+  const bool omits = OmitsReplacedValues() && buffer_->active().absent_value_bytes > 0;
+  omits ? TotalPending() : result_.changes.reserve(count);
   for (size_t i = 0; i < count; ++i) {
     const BufferedChange& change = pending(i);
     if (change.key_delta() != 0) NoteKey(change.now->key, change.key_delta() > 0);
-    result_.changes.push_back(ChangeOf(change));
+    if (omits) continue;
+    result_.changes.push_back(
+        {change.now->mod(), change.now->deleted(), change.now, PairOf(change.replaced)});
   }
   // Keys that are taken over come without a revision of their own.
   if (!taken_over_.empty()) core_->ResetGaps(state_.revision + 1);

@@ -70,14 +70,15 @@ absl::StatusOr<VersionPtr> Batch::GoBack(VersionPtr version, int64_t at) {
     KEELSON_CHECK(older == nullptr || older->mod() < version->mod(), "the chain leads backwards");
     version = std::move(older);
   }
-  return Complete(std::move(version));
+  return version;
 }
 
 absl::StatusOr<KeyValuePtr> Batch::Get(std::string_view key, int64_t at) {
   KEELSON_TRY(CheckRevision(at));
   KEELSON_TRY_VALUE(newest, Load(key, RecordReader::Cache::kFill));
   KEELSON_TRY_VALUE(version, GoBack(std::move(newest), at));
-  return PairOf(std::move(version));
+  KEELSON_TRY_VALUE(whole, Complete(std::move(version)));
+  return PairOf(std::move(whole));
 }
 
 const Batch::Ordered& Batch::OrderPending() {
@@ -130,7 +131,8 @@ absl::StatusOr<std::vector<KeyValuePtr>> Batch::Range(const KeyRange& range, int
   absl::Status status = CheckRevision(at);
   if (!status.ok()) return status;
   std::vector<KeyValuePtr> result;
-  status = Walk(range, at, [&](VersionPtr pair) {
+  status = Walk(range, at, [&](VersionPtr version) -> absl::StatusOr<bool> {
+    KEELSON_TRY_VALUE(pair, Complete(std::move(version)));
     result.push_back(std::move(pair));
     return limit == 0 || result.size() < limit;
   });
@@ -157,13 +159,22 @@ absl::Status Batch::ForEachVersion(KeyRange range,
   }
 }
 
+absl::Status Batch::ForEach(const KeyRange& range, ApplyBatch::PairVisitor visit) {
+  return ForEachVersion(range, [&](const VersionPtr& version) -> absl::Status {
+    KEELSON_TRY(Charge(0));
+    KEELSON_TRY_VALUE(pair, Complete(version));
+    return visit(*pair);
+  });
+}
+
 absl::StatusOr<int64_t> Batch::DeleteRange(const KeyRange& range,
                                            const std::function<void(const KeyValueRef&)>& removed) {
   int64_t count = 0;
   const auto remove = [&](const VersionPtr& version) -> absl::Status {
     KEELSON_TRY(Charge(1));
-    KEELSON_TRY(Remove(version));
-    if (removed) removed(*version);
+    KEELSON_TRY_VALUE(pair, removed ? Complete(version) : version);
+    KEELSON_TRY(Remove(pair));
+    if (removed) removed(*pair);
     ++count;
     return absl::OkStatus();
   };

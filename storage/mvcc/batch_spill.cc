@@ -26,7 +26,6 @@ absl::Status Batch::OpenSpill() {
   KEELSON_CHECK(core_->handed_over && taken_over_.empty(), "only requests beside the loop spill");
   KEELSON_TRY_VALUE(spill, Spill::Open(core_->db.get(), spill_room_));
   spill_ = std::move(spill);
-  result_.spilled = SpilledChanges{.first_revision = base_revision_ + 1};
   for (size_t i = 0; i < pending_count(); ++i) spill_->buffer()->Add(pending(i), /*is_new=*/true);
   buffer_->TakeBack(first_pending_);
   buffer_ = spill_->buffer();
@@ -36,7 +35,7 @@ absl::Status Batch::OpenSpill() {
 
 absl::Status Batch::SpillPending() {
   if (spill_ == nullptr) KEELSON_TRY(OpenSpill());
-  for (size_t i = 0; i < pending_count(); ++i) result_.spilled->totals.Add(ChangeOf(pending(i)));
+  TotalPending();
   for (const auto& [key, value] : attachments_.map()) spill_->Set(kLeaseKeys, key, value);
   absl::Status status = spill_->Settle(state_.undo_bytes - core_->state.undo_bytes);
   ForgetPending();
@@ -105,10 +104,22 @@ absl::Status Batch::Ingest() {
   KEELSON_TRY(FlushFrozen(*core_->buffer,
                           core_->db->retention().BoundOfFlush(core_->state.compact_revision)));
   KEELSON_TRY(spill_->Ingest());
-  core_->buffer->ForgetCache();
+  KEELSON_TRY(ForgetIngested());
   CloseSpill();
   ingested_ = true;
   return absl::OkStatus();
+}
+
+// The other keys stay in the cache.
+absl::Status Batch::ForgetIngested() {
+  WriteBuffer& buffer = *core_->buffer;
+  buffer.NoteIngestion();
+  const auto forget = [&buffer](const HistoryRecord& record) {
+    buffer.Forget(record.head.key);
+    return true;
+  };
+  Revision next{base_revision_ + 1, 0};
+  return RecordReader(&buffer).VisitHistory(&next, state_.revision, forget).status();
 }
 
 bool Batch::MayHaveChanged(const KeyRange& range) const {

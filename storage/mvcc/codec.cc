@@ -235,6 +235,15 @@ VersionPtr AddValue(const Version& version, std::string_view value) {
   return !value.empty() && DecodePair(whole->record(), whole->key, &pair) ? whole : nullptr;
 }
 
+uint64_t ValueBytes(const Version& version) {
+  if (!version.lacks_value()) return version.value.size();
+  // The record ends with the size, and the varint before it with a byte below 0x80.
+  auto byte = version.record().rbegin();
+  uint64_t size = static_cast<uint8_t>(*byte);
+  while (static_cast<uint8_t>(*++byte) >= 0x80) size = size << 7 | (*byte & 0x7f);
+  return size;
+}
+
 void ReadPosition(const Version& version, size_t max_jumps, ChainPosition* position) {
   std::string_view bytes = version.record().substr(1);
   Revision mod;

@@ -54,6 +54,8 @@ VersionPtr MakeTombstone(std::string_view key, Revision mod, const ChainPosition
 VersionPtr DecodeVersion(std::string_view bytes, std::string_view key);
 // Returns null if the record of `version`, which lacks its value, names another size.
 VersionPtr AddValue(const Version& version, std::string_view value);
+// The size of the value, even if the version lacks it.
+uint64_t ValueBytes(const Version& version);
 // Reads the depth and the first `max_jumps` jumps.
 void ReadPosition(const Version& version, size_t max_jumps, ChainPosition* position);
 // Only what a scan needs to tell whether the record counts, without copying the value.

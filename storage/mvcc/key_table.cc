@@ -14,7 +14,8 @@
 namespace keelson::storage {
 namespace {
 
-constexpr uint64_t kShardBytes = 2 << 20;
+// The least size of a shard. Half of it holds the largest value that a default member accepts.
+constexpr uint64_t kShardBytes = 4 << 20;
 
 // Includes the version's share of the slots, and an eighth by which the allocator rounds up.
 uint64_t CachedBytes(const Version& version) {
@@ -24,7 +25,7 @@ uint64_t CachedBytes(const Version& version) {
 }  // namespace
 
 KeyTable::KeyTable(uint64_t max_cached_bytes, uint64_t seed)
-    : seed_(seed), shards_(std::bit_ceil(max_cached_bytes / kShardBytes)) {
+    : seed_(seed), shards_(std::bit_floor(std::max<uint64_t>(max_cached_bytes / kShardBytes, 1))) {
   for (Shard& shard : shards_) shard.max_cached_bytes = max_cached_bytes / shards_.size();
 }
 
@@ -52,12 +53,18 @@ void KeyTable::Prefetch(std::span<const std::string_view> keys) {
   }
 }
 
-void KeyTable::Clear() {
+void KeyTable::EndCache() {
   for (Shard& shard : shards_) {
-    std::vector<Slot> slots(16);
+    std::vector<Slot> former(16);  // It is freed after the lock.
     const std::lock_guard lock(shard.mutex);
-    shard.slots.swap(slots);
-    shard.keys = shard.cached_bytes = 0;
+    shard.slots.swap(former);
+    shard.keys = shard.cached_bytes = shard.max_cached_bytes = 0;
+    for (Slot& slot : former) {
+      if (!slot.is_unflushed) continue;
+      shard.slots[shard.Probe(slot.hash, {})] = std::move(slot);
+      ++shard.keys;
+      shard.FitSlots();
+    }
   }
 }
 

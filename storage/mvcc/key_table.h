@@ -79,7 +79,8 @@ class KeyTable {
 
   // Fetches what overwriting `keys` will read into the processor's cache.
   void Prefetch(std::span<const std::string_view> keys);
-  void Clear();
+  // Frees all flushed versions, and caches none from now on.
+  void EndCache();
   uint64_t Hash(std::string_view key) const;
 
  private:

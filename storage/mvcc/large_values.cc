@@ -69,11 +69,16 @@ bool IsValueDead(const RocksDb& db, std::string_view value_key, int64_t bound) {
   Revision written;
   std::string_view key;
   if (!DecodeValueKey(value_key, &written, &key) || written.main >= bound) return false;
+  if (db.oldest_needed().IsKnownToBeAfter(key, written)) return true;
   const StoredVersions files(db);
   absl::StatusOr<VersionPtr> version = files.ReadLatest(key);
   if (version.ok() && !kMutantValueDiesWhenReplaced)
     version = FindVersion(files, *std::move(version), {bound, INT64_MAX});
-  return version.ok() && (*version == nullptr || (*version)->mod() > written);
+  if (!version.ok()) return false;
+  if (*version == nullptr) return true;
+  if ((*version)->mod() <= written) return false;
+  db.oldest_needed().Note(key, (*version)->mod());
+  return true;
 }
 
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MakeValueSampler() {
@@ -100,6 +105,22 @@ absl::StatusOr<int> EstimateDeadPercent(const RocksDb& db, const rocksdb::SstFil
     rest.remove_prefix(size);
   }
   return static_cast<int>(100 * dead / kSampleSize);
+}
+
+absl::StatusOr<uint64_t> CountLiveBytes(const RocksDb& db, const rocksdb::SstFileMetaData& file,
+                                        int64_t bound, uint64_t max_bytes) {
+  rocksdb::ReadOptions read;
+  read.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> it(db.db().NewIterator(read, db.family(kUndo)));
+  uint64_t bytes = 0;
+  for (it->Seek(file.smallestkey);
+       it->Valid() && ToView(it->key()) <= file.largestkey && bytes <= max_bytes; it->Next()) {
+    // The file's index has the key once more.
+    if (!IsValueDead(db, ToView(it->key()), bound))
+      bytes += 2 * it->key().size() + it->value().size() + kRecordOverheadBytes;
+  }
+  KEELSON_TRY(db.CheckRead(it->status(), "drop values"));
+  return bytes;
 }
 
 }  // namespace keelson::storage

@@ -21,6 +21,9 @@ constexpr int kManyL0Files = 12;
 
 // How much faster disk work in the background may be while writers wait for it.
 constexpr uint64_t kHurry = 4;
+// How much slower it is if flushes are so far apart.
+constexpr uint64_t kLeisure = 2;
+constexpr uint64_t kLeisureMicros = 3'000'000;
 
 absl::StatusOr<StoreState> ParseState(const RocksDb& db, const std::optional<std::string>& bytes) {
   StoreState state;
@@ -204,6 +207,10 @@ class StoreImpl : public MvccStore {
 
   uint64_t open_views() const override { return db().retention().open_views(); }
 
+  std::function<void()> StartFreeingCache() override {
+    return [buffer = core_.buffer]() mutable { std::exchange(buffer, nullptr)->EndCache(); };
+  }
+
   RocksDb& db() const { return *core_.db; }
 
  private:
@@ -222,6 +229,7 @@ class StoreImpl : public MvccStore {
 
   StoreCore core_;
   const std::shared_ptr<ValueCollector> values_ = std::make_shared<ValueCollector>(core_.db);
+  uint64_t flushed_at_micros_ = 0;
   int64_t dropped_below_ = -1;  // the bound of the last StartDropHistory
 };
 
@@ -243,9 +251,15 @@ void StoreImpl::SetPace(uint64_t unflushed) {
   const MvccOptions& options = db().options();
   const std::shared_ptr<rocksdb::RateLimiter> limiter = db().db().GetDBOptions().rate_limiter;
   if (limiter == nullptr) return;
-  const uint64_t normal = options.background_bytes_per_second;
-  const bool hurry = unflushed > options.file_bytes || stall_risk().writes_would_stall;
-  limiter->SetBytesPerSecond(static_cast<int64_t>(hurry ? kHurry * normal : normal));
+  const uint64_t now = options.now_micros ? options.now_micros() : 0;
+  const bool is_rare = now - std::exchange(flushed_at_micros_, now) > kLeisureMicros;
+  uint64_t rate = options.background_bytes_per_second;
+  if (unflushed > options.file_bytes || stall_risk().writes_would_stall) {
+    rate *= kHurry;
+  } else if (is_rare) {
+    rate /= kLeisure;
+  }
+  limiter->SetBytesPerSecond(static_cast<int64_t>(rate));
 }
 
 // Returns whether there is history to drop.

@@ -159,6 +159,9 @@ class MvccStore {
   // States that are held for readers: by views, and by what reads from them. For monitoring.
   virtual uint64_t open_views() const = 0;
 
+  // Returns the work that frees the cache, for any thread. Otherwise the thread that drops the
+  // store or its last view does that, which takes seconds for a large cache.
+  virtual std::function<void()> StartFreeingCache() = 0;
   // The views stay usable; `released` runs once the last of them is gone and the files are closed
   // (on the thread that drops it). Used when another store takes this one's place.
   static void Retire(std::unique_ptr<MvccStore> store, std::function<void()> released);

@@ -20,6 +20,7 @@
 #include "rocksdb/db.h"
 #include "storage/mvcc/gaps.h"
 #include "storage/mvcc/mvcc_store.h"
+#include "storage/mvcc/oldest_needed.h"
 #include "storage/mvcc/retention.h"
 #include "storage/mvcc/rocks_env.h"
 
@@ -50,6 +51,7 @@ class RocksDb : public std::enable_shared_from_this<RocksDb> {
   Retention& retention() { return *retention_; }
   // REQUIRES: `family` is kLatest or kLeaseKeys.
   Gaps& gaps(Family family) const { return family == kLatest ? key_gaps_ : attachment_gaps_; }
+  OldestNeeded& oldest_needed() const { return oldest_needed_; }
   RocksEnv& env() { return *env_; }
   const MvccOptions& options() const { return options_; }
 
@@ -101,6 +103,7 @@ class RocksDb : public std::enable_shared_from_this<RocksDb> {
   std::atomic<uint64_t> compacting_bytes_{0};
   std::atomic<bool> is_spent_{false};
   std::atomic<bool> has_manifest_failed_{false};
+  mutable OldestNeeded oldest_needed_;  // Compactions use it, so it outlives `db_`.
   std::shared_ptr<rocksdb::Cache> cache_;
   std::unique_ptr<rocksdb::DB> db_;
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies> families_{};

@@ -120,8 +120,10 @@ rocksdb::DBOptions RocksDb::DatabaseOptions() {
     // Otherwise the loop deletes obsolete files whenever its iterator is their last user.
     db.avoid_unnecessary_blocking_io = true;
     if (options_.background_bytes_per_second != 0) {
+      // With RocksDB's 100 ms, a log's sync would wait behind a burst of 12 MB.
+      constexpr int64_t kRefillMicros = 10'000;
       db.rate_limiter.reset(rocksdb::NewGenericRateLimiter(
-          static_cast<int64_t>(options_.background_bytes_per_second)));
+          static_cast<int64_t>(options_.background_bytes_per_second), kRefillMicros));
     }
   }
   return db;

@@ -55,11 +55,12 @@ Spill::Value Spill::Decode(std::string_view stored) {
 
 absl::Status Spill::Settle(uint64_t undo_bytes) {
   const Generation& active = buffer_->active();
-  const uint64_t unflushed =
-      active.newest_bytes + active.records->bytes() + undo_bytes - flushed_undo_bytes_;
+  const uint64_t unflushed = active.newest_bytes + active.records->bytes() + undo_bytes -
+                             flushed_undo_bytes_ - active.older_value_bytes;
   // The records are on the disk twice during the export, and their tables add to that.
   fits_ = flushed_bytes_ + unflushed <= room_ / 3;
-  const uint64_t memory = unflushed + active.changes.size() * 2 * kBufferOverheadBytes;
+  const uint64_t memory = unflushed + active.older_value_bytes - active.absent_value_bytes +
+                          active.changes.size() * 2 * kBufferOverheadBytes;
   if (!fits_ || memory < store_->options().spill_bytes) return absl::OkStatus();
   flushed_bytes_ += unflushed;
   flushed_undo_bytes_ = undo_bytes;

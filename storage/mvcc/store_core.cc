@@ -29,9 +29,10 @@ void StoreCore::NoteCommit() {
   const uint64_t present = active.newest_bytes + active.records->bytes();
   const uint64_t history = state.undo_bytes - undo_bytes_at_flush;
   const uint64_t objects = active.changes.size() + active.records->writes();
-  flush_bytes = present + std::min(history, state.undo_bytes - state.dropped_bytes);
-  *unflushed_bytes =
-      present + history + objects * kBufferOverheadBytes + ++unflushed_commits * kCommitBytes;
+  flush_bytes = present + std::min(history - active.older_value_bytes,
+                                   state.undo_bytes - state.dropped_bytes);
+  *unflushed_bytes = present + history - active.absent_value_bytes +
+                     objects * kBufferOverheadBytes + ++unflushed_commits * kCommitBytes;
 }
 
 void StoreCore::NoteFlush() {

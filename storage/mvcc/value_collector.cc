@@ -38,26 +38,29 @@ std::vector<rocksdb::SstFileMetaData> ListValueFiles(const RocksDb& db, const st
 // Rewrites the files of one step. The compaction filter leaves out the dead values.
 class ValueCollector::Rewriter {
  public:
-  explicit Rewriter(ValueCollector& collector)
-      : collector_(collector), db_(*collector.db_), room_(collector.free_bytes_) {}
+  Rewriter(ValueCollector& collector, int64_t bound)
+      : collector_(collector), db_(*collector.db_), bound_(bound), room_(collector.free_bytes_) {}
 
-  void Take(const rocksdb::SstFileMetaData& file, int dead_percent) {
+  absl::Status Take(const rocksdb::SstFileMetaData& file) {
+    const int min_percent = collector_.min_dead_percent_;
+    KEELSON_TRY_VALUE(dead_percent, EstimateDeadPercent(db_, file, bound_, min_percent));
     const uint64_t file_bytes = db_.options().file_bytes;
-    const bool is_dead = dead_percent >= collector_.min_dead_percent_;
+    const bool is_dead = dead_percent >= min_percent;
     const bool is_small = !is_dead && file.size < file_bytes / kMergedFiles;
-    if (!is_small || run_bytes_ + file.size > file_bytes) EndRun();
-    constexpr int kErrorOfSample = 10;
-    if (is_dead)
-      Rewrite({file.name}, file.size, file.size * (100 + kErrorOfSample - dead_percent) / 100);
-    if (!is_small) return;
-    run_.push_back(file.name);
-    run_bytes_ += file.size;
+    if (!is_small || run_bytes_ + file.size > file_bytes) KEELSON_TRY(EndRun());
+    if (is_small) {
+      run_.push_back(file.name);
+      run_bytes_ += file.size;
+    }
+    if (!is_dead) return absl::OkStatus();
+    KEELSON_TRY_VALUE(needed, RoomFor(file, dead_percent));
+    return Rewrite({file.name}, file.size, needed);
   }
 
-  void EndRun() {
-    if (run_.size() >= kMergedFiles) Rewrite(run_, run_bytes_, run_bytes_);
-    run_.clear();
-    run_bytes_ = 0;
+  absl::Status EndRun() {
+    const std::vector<std::string> run = std::exchange(run_, {});
+    const uint64_t bytes = std::exchange(run_bytes_, 0);
+    return run.size() >= kMergedFiles ? Rewrite(run, bytes, bytes) : absl::OkStatus();
   }
 
   bool is_used_up() const {
@@ -65,20 +68,34 @@ class ValueCollector::Rewriter {
   }
 
  private:
+  // If the error of the sample could fill the disk, the values are counted.
+  absl::StatusOr<uint64_t> RoomFor(const rocksdb::SstFileMetaData& file, int dead_percent) {
+    const uint64_t estimate = file.size * (100 - dead_percent) / 100;
+    if (file.size <= room_) return file.size;
+    if (estimate > room_) return estimate;
+    read_bytes_ += file.size;
+    KEELSON_TRY_VALUE(live, CountLiveBytes(db_, file, bound_, room_));
+    // The next count waits for clearly more room.
+    return live <= room_ ? live : std::min<uint64_t>(2 * live, file.size);
+  }
+
   // The old files may be linked into a snapshot, so their room does not count as free.
-  void Rewrite(const std::vector<std::string>& files, uint64_t bytes, uint64_t live_bytes) {
-    if (!db_.CheckFlush().ok()) return;
-    if (live_bytes > room_) {
-      collector_.lacking_bytes_ = std::min(collector_.lacking_bytes_.load(), live_bytes);
-      return;
+  absl::Status Rewrite(const std::vector<std::string>& files, uint64_t bytes, uint64_t needed) {
+    if (needed > room_) {
+      collector_.lacking_bytes_ = std::min(collector_.lacking_bytes_.load(), needed);
+      return absl::OkStatus();
     }
-    room_ -= live_bytes;
+    room_ -= needed;
     read_bytes_ += bytes;
-    db_.CompactFiles(kUndo, files, db_.db().NumberLevels(db_.family(kUndo)) - 1);
+    if (db_.CheckFlush().ok())
+      db_.CompactFiles(kUndo, files, db_.db().NumberLevels(db_.family(kUndo)) - 1);
+    // After a failure the store must be opened again, and on a full disk no flush would say so.
+    return db_.options().metadata_in_memory ? absl::OkStatus() : db_.CheckFlush();
   }
 
   ValueCollector& collector_;
   RocksDb& db_;
+  const int64_t bound_;
   uint64_t room_;
   uint64_t read_bytes_ = 0;
   std::vector<std::string> run_;  // of small neighbours
@@ -101,13 +118,11 @@ absl::Status ValueCollector::Step() {
   }
   const int64_t bound = db_->retention().droppable_below();
   const std::vector<rocksdb::SstFileMetaData> files = ListValueFiles(*db_, next_, bound);
-  Rewriter rewriter(*this);
+  Rewriter rewriter(*this, bound);
   size_t taken = 0;
-  for (; taken < std::min(files.size(), kSampledFilesInAStep) && !rewriter.is_used_up(); ++taken) {
-    KEELSON_TRY_VALUE(dead, EstimateDeadPercent(*db_, files[taken], bound, min_dead_percent_));
-    rewriter.Take(files[taken], dead);
-  }
-  rewriter.EndRun();
+  for (; taken < std::min(files.size(), kSampledFilesInAStep) && !rewriter.is_used_up(); ++taken)
+    KEELSON_TRY(rewriter.Take(files[taken]));
+  KEELSON_TRY(rewriter.EndRun());
   if (taken < files.size()) next_ = files[taken].smallestkey;
   is_sweeping_ = taken < files.size();
   return absl::OkStatus();

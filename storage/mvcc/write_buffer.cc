@@ -10,8 +10,9 @@
 namespace keelson::storage {
 namespace {
 
-// Views keep the layers of flushed generations in memory, up to this sum.
+// Views keep the layers of flushed generations in memory, up to this sum. Small ones always stay.
 constexpr uint64_t kMaxFlushedLayerBytes = 64 << 20;
+constexpr uint64_t kSmallLayerBytes = 1 << 20;
 
 // The cache has a tombstone of this revision for a key without a record.
 constexpr Revision kNeverWritten{0, 0};
@@ -61,10 +62,19 @@ BufferedChange::Origin WriteBuffer::SetNewest(KeyTable::Entry& entry, const Vers
   return place ? BufferedChange::Origin::kEarlier : BufferedChange::Origin::kFiles;
 }
 
+void WriteBuffer::CountReplacedValue(const BufferedChange& change, int sign) {
+  if (change.origin == BufferedChange::Origin::kActive) return;
+  if (change.replaced == nullptr || !change.replaced->is_apart()) return;
+  const uint64_t bytes = sign * ValueBytes(*change.replaced);
+  active_->older_value_bytes += bytes;
+  if (change.replaced->lacks_value()) active_->absent_value_bytes += bytes;
+}
+
 void WriteBuffer::Add(BufferedChange change, bool is_new) {
   KeyTable::Entry entry(table_, change.now->key);
   if (entry.place()) change.replaced = entry.version();  // The caller may have a copy.
   change.origin = SetNewest(entry, change.now);
+  CountReplacedValue(change, 1);
   if (is_new) entry.SetUsed(false);
   if (change.now->is_apart()) active_->may_have_large_values = true;
   const std::lock_guard lock(mutex_);
@@ -95,6 +105,7 @@ void WriteBuffer::TakeBack(size_t changes) {
       active_->newest.pop_back();
       change.origin == Origin::kEarlier ? entry.SetUnflushed(change.replaced, 0) : entry.Erase();
     }
+    CountReplacedValue(change, -1);
     if (change.has_listed_key) active_->new_keys.erase(change.now);
     active_->changes.pop_back();
   }
@@ -110,11 +121,10 @@ void WriteBuffer::Freeze() {
   changed_.Freeze();
 }
 
-void WriteBuffer::ForgetCache() {
+void WriteBuffer::NoteIngestion() {
   KEELSON_CHECK(frozen_ == nullptr && active_->newest.empty(), "nothing is unflushed");
   active_->records->Rebase(db_->Snapshot());
   ++flushes_;
-  table_.Clear();
   Release(SIZE_MAX);
 }
 
@@ -163,8 +173,10 @@ void WriteBuffer::FreeOldLayers() {
   for (const auto& held : std::exchange(flushed_layers_, {})) {
     const std::shared_ptr<RecordLayer> layer = held.layer.lock();
     if (layer == nullptr) continue;
-    bytes > kMaxFlushedLayerBytes ? layer->Expire() : flushed_layers_.push_back(held);
-    bytes += layer->bytes() + layer->writes() * kBufferOverheadBytes;
+    const uint64_t own = layer->bytes() + layer->writes() * kBufferOverheadBytes;
+    const bool stays = bytes <= kMaxFlushedLayerBytes || own < kSmallLayerBytes;
+    stays ? flushed_layers_.push_back(held) : layer->Expire();
+    bytes += own;
   }
 }
 

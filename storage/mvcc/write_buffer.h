@@ -66,6 +66,10 @@ struct Generation {
   absl::btree_set<VersionPtr, ByKey> new_keys;
   std::shared_ptr<RecordLayer> records;
   uint64_t newest_bytes = 0;
+  // The bytes of replaced large values that the flush need not write, and of those among them that
+  // are not in memory.
+  uint64_t older_value_bytes = 0;
+  uint64_t absent_value_bytes = 0;
   bool may_have_large_values = false;
 };
 
@@ -88,8 +92,10 @@ class WriteBuffer {
   // because its thread has a low priority, and would hold locks that the loop needs.
   // REQUIRES: all changes are committed.
   void Release(size_t keys);
-  // The files have changed past the buffer. REQUIRES: the buffer is empty.
-  void ForgetCache();
+  // The files have changed past the buffer. Forget must follow for each key that has changed.
+  // REQUIRES: the buffer is empty.
+  void NoteIngestion();
+  void Forget(std::string_view key) { KeyTable::Entry(table_, key).Erase(); }
 
   // --- the flush ---
   const Generation& frozen() const { return *frozen_; }
@@ -98,6 +104,8 @@ class WriteBuffer {
 
   // --- readers ---
   void Prefetch(std::span<const std::string_view> keys) { table_.Prefetch(keys); }
+  // Frees the cache for good, which takes long.
+  void EndCache() { table_.EndCache(); }
   // Grows before anything leaves the buffer. What was read from the files at an older count may
   // be outdated, even if the buffer knows nothing newer.
   uint64_t flushes() const { return flushes_.load(); }
@@ -124,6 +132,7 @@ class WriteBuffer {
   };
 
   BufferedChange::Origin SetNewest(KeyTable::Entry& entry, const VersionPtr& version);
+  void CountReplacedValue(const BufferedChange& change, int sign);
   void FreeOldLayers();
 
   const std::shared_ptr<RocksDb> db_;

@@ -46,6 +46,23 @@ TEST_F(KeyTableTest, AHugeValuePushesNothingOut) {
   EXPECT_EQ(CountKnown(0, 50), 50);
 }
 
+TEST_F(KeyTableTest, TheLargestValueOfARequestIsCachedWhateverTheSizeOfTheCache) {
+  for (const uint64_t mebibytes : {16, 128, 160, 255}) {
+    KeyTable table(mebibytes << 20, 1);
+    KeyTable::Entry(table, "1").Cache(VersionOf(1, 1536 << 10));
+    EXPECT_NE(KeyTable::Entry(table, "1").version(), nullptr) << mebibytes;
+  }
+}
+
+TEST_F(KeyTableTest, OnlyUnflushedVersionsOutliveTheCache) {
+  for (int key = 0; key < 500; ++key) At(key).SetUnflushed(VersionOf(key), key);
+  for (int key = 500; key < 550; ++key) At(key).Cache(VersionOf(key));
+  table_.EndCache();
+  At(550).Cache(VersionOf(550));
+  EXPECT_EQ(CountKnown(0, 500), 500);
+  EXPECT_EQ(CountKnown(500, 551), 0);
+}
+
 TEST_F(KeyTableTest, KeysAreFoundAfterNearlyAllOthersWereErased) {
   for (int key = 0; key < 20'000; ++key) At(key).SetUnflushed(VersionOf(key, 1), key);
   for (int key = 100; key < 20'000; ++key) At(key).Erase();

@@ -19,6 +19,7 @@ class LargeValuesTest : public ::testing::Test {
   LargeValuesTest() {
     store_.options().file_bytes = 1 << 20;
     store_.options().recent_bytes = 0;
+    store_.options().spill_bytes = 4 * kBytes;
     store_.Open();
     store_.KeepLargeValuesApart();
   }
@@ -43,6 +44,17 @@ class LargeValuesTest : public ::testing::Test {
   void CompactAll() {
     store_.Compact(store_.Put("small", "value"));
     store_.Settle();
+  }
+  CommitResult DeleteAllBesideTheLoop(uint64_t disk_room) {
+    const auto batch = store_->NewBatch();
+    batch->HandOver(disk_room);
+    batch->BeginRequest();
+    EXPECT_EQ(batch->DeleteRange(KeyRange::All()).value(), kKeys);
+    batch->EndRequest();
+    absl::Status status = batch->Prepare({raft::Term(1), store_->applied().index.Next()}, {});
+    if (batch->needs_ingest()) status.Update(batch->Ingest());
+    EXPECT_EQ(status, absl::OkStatus());
+    return batch->Publish();
   }
   uint64_t values_on_disk() { return store_->disk_bytes() / kBytes; }
   uint64_t reads() {
@@ -93,6 +105,41 @@ TEST_F(LargeValuesTest, AFewDeadValuesAreFreedOnlyWhenTheDiskIsFullAndTheRewrite
   store_->SetDiskRoom(2 << 20, /*is_full=*/true);
   store_.Settle();
   EXPECT_LT(values_on_disk(), kKeys + 15);
+}
+
+TEST_F(LargeValuesTest, FilesWithoutALiveValueAreFreedWithoutAnyRoom) {
+  Write(0);
+  store_->SetDiskRoom(0, /*is_full=*/true);
+  store_.DeleteRange(KeyRange::All());
+  CompactAll();
+  EXPECT_LT(values_on_disk(), 5);
+}
+
+TEST_F(LargeValuesTest, ARewriteThatFindsTheDiskFullSaysSo) {
+  Write(0);
+  Write(1, 2);
+  CompactAll();
+  store_.disk().SetCapacity(store_->disk_bytes());
+  store_->SetDiskRoom(2 << 20, /*is_full=*/true);
+  EXPECT_TRUE(absl::IsResourceExhausted(store_->StartDropHistory()->Run()));
+}
+
+TEST_F(LargeValuesTest, ALargeDeleteOnAFullDiskNeitherReadsNorHoldsNorWritesTheValues) {
+  Write(0);
+  store_.Open();
+  const uint64_t before = reads();
+  const CommitResult result = DeleteAllBesideTheLoop(/*disk_room=*/0);
+  EXPECT_LT(reads() - before, kKeys / 4);
+  EXPECT_LT(store_->unflushed_bytes(), kKeys * kBytes / 10);
+  EXPECT_LT(store_->flush_bytes(), kKeys * kBytes / 10);
+  EXPECT_EQ(result.spilled.value_or(SpilledChanges()).totals.deletes, kKeys);
+  EXPECT_EQ(store_.History(result.revision).back().prev->value, ValueOf(99, 0));
+}
+
+TEST_F(LargeValuesTest, ALargeDeleteSpillsIntoLessRoomThanItsValuesTake) {
+  Write(0);
+  DeleteAllBesideTheLoop(kKeys * kBytes / 10);
+  EXPECT_EQ(store_->unflushed_bytes(), 0);
 }
 
 TEST_F(LargeValuesTest, OneJobRewritesOnlyAFewFilesAndTheNextGoesOn) {

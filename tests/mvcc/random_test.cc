@@ -140,7 +140,7 @@ class World {
       }
     }
     auto batch = store_->NewBatch();
-    batch->HandOver(random_() % 4 == 0 ? 5001 : UINT64_MAX);
+    batch->HandOver(random_() % 3 == 0 ? random_() % 2 * 5001 : UINT64_MAX);
     const Model before = model_;
     Execute(log_.emplace_back(std::move(all)), *batch, &model_);
     const bool fails = random_() % 8 == 0;

@@ -24,7 +24,7 @@ class SpilledDelete {
     batch->HandOver(room);
     batch->SetStamp({.time_ms = 1000, .author = "ann"});
     batch->BeginRequest();
-    const absl::Status deleted = batch->DeleteRange(KeyRange::All()).status();
+    const absl::Status deleted = batch->DeleteRange(KeyRange::Prefix("k")).status();
     if (deleted.ok()) {
       batch->EndRequest();
     } else {
@@ -65,6 +65,15 @@ TEST(SpillTest, TheResultIsThatOfADeleteInMemoryWithRoomAndWithout) {
     EXPECT_EQ(one.store->StartVerify(0, UINT64_MAX)->Run(), absl::OkStatus());
     one.ExpectAllOrNothing();
   }
+}
+
+TEST(SpillTest, OnlyTheDeletedKeysLeaveTheCache) {
+  SpilledDelete one;
+  one.store.Put("other", "value");
+  for (const char* key : {"other", "k7"}) ASSERT_NE(one.store->GetNewest(key).value(), nullptr);
+  ASSERT_TRUE(one.Run().value().spilled);
+  EXPECT_NE(one.store->FindRecent("other"), nullptr);
+  EXPECT_EQ(one.store->FindRecent("k7"), nullptr);
 }
 
 TEST(SpillTest, APowerLossAtAnyStepLeavesAllKeysOrNone) {

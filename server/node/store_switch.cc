@@ -171,7 +171,7 @@ void StoreSwitch::Retire(storage::OpenedStore store) {
     RunBeside(*runner, Runner::Lane::kStore,
               [fs, root, generation] { (void)storage::ReleaseGeneration(fs, root, generation); });
   });
-  RunBeside(*env_.runner, Runner::Lane::kStore, store.store->StartFreeingCache());
+  RunBeside(*env_.runner, Runner::Lane::kApply, store.store->StartFreeingCache());
   // Whoever held the last view may outlive the member, and with it the loop.
   storage::MvccStore::Retire(std::move(store.store), lifetime_.IfAlive([loop = env_.loop, release] {
     loop->Post(release);

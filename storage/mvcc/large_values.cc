@@ -1,5 +1,6 @@
 #include "storage/mvcc/large_values.h"
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <utility>
@@ -108,19 +109,22 @@ absl::StatusOr<int> EstimateDeadPercent(const RocksDb& db, const rocksdb::SstFil
 }
 
 absl::StatusOr<uint64_t> CountLiveBytes(const RocksDb& db, const rocksdb::SstFileMetaData& file,
-                                        int64_t bound, uint64_t max_bytes) {
+                                        int64_t bound) {
   rocksdb::ReadOptions read;
   read.fill_cache = false;
   const std::unique_ptr<rocksdb::Iterator> it(db.db().NewIterator(read, db.family(kUndo)));
-  uint64_t bytes = 0;
-  for (it->Seek(file.smallestkey);
-       it->Valid() && ToView(it->key()) <= file.largestkey && bytes <= max_bytes; it->Next()) {
+  uint64_t all = 1;
+  uint64_t live = 0;
+  for (it->Seek(file.smallestkey); it->Valid() && ToView(it->key()) <= file.largestkey;
+       it->Next()) {
     // The file's index has the key once more.
-    if (!IsValueDead(db, ToView(it->key()), bound))
-      bytes += 2 * it->key().size() + it->value().size() + kRecordOverheadBytes;
+    const uint64_t bytes = 2 * it->key().size() + it->value().size() + kRecordOverheadBytes;
+    all += bytes;
+    if (!IsValueDead(db, ToView(it->key()), bound)) live += bytes;
   }
   KEELSON_TRY(db.CheckRead(it->status(), "drop values"));
-  return bytes;
+  // The file may be compressed, and its live values a little less than the others.
+  return std::min(live, file.size * live / all * 5 / 4);
 }
 
 }  // namespace keelson::storage

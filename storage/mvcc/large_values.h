@@ -32,8 +32,8 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MakeValueSampler();
 absl::StatusOr<int> EstimateDeadPercent(const RocksDb& db, const rocksdb::SstFileMetaData& file,
                                         int64_t bound, int min_percent);
 
-// Reads a file of values, and sums up those that are not dead. It stops beyond `max_bytes`.
+// Reads a file of values, and returns the disk space that those need that are not dead.
 absl::StatusOr<uint64_t> CountLiveBytes(const RocksDb& db, const rocksdb::SstFileMetaData& file,
-                                        int64_t bound, uint64_t max_bytes);
+                                        int64_t bound);
 
 }  // namespace keelson::storage

@@ -74,9 +74,7 @@ class ValueCollector::Rewriter {
     if (file.size <= room_) return file.size;
     if (estimate > room_) return estimate;
     read_bytes_ += file.size;
-    KEELSON_TRY_VALUE(live, CountLiveBytes(db_, file, bound_, room_));
-    // The next count waits for clearly more room.
-    return live <= room_ ? live : std::min<uint64_t>(2 * live, file.size);
+    return CountLiveBytes(db_, file, bound_);
   }
 
   // The old files may be linked into a snapshot, so their room does not count as free.
@@ -90,7 +88,7 @@ class ValueCollector::Rewriter {
     if (db_.CheckFlush().ok())
       db_.CompactFiles(kUndo, files, db_.db().NumberLevels(db_.family(kUndo)) - 1);
     // After a failure the store must be opened again, and on a full disk no flush would say so.
-    return db_.options().metadata_in_memory ? absl::OkStatus() : db_.CheckFlush();
+    return db_.CheckFlush();
   }
 
   ValueCollector& collector_;
@@ -110,6 +108,7 @@ void ValueCollector::SetRoom(uint64_t free_bytes, uint64_t store_bytes, bool is_
 }
 
 absl::Status ValueCollector::Step() {
+  if (db_->options().metadata_in_memory) is_wanted_ = false;  // Such a store cannot write a file.
   if (!has_work()) return absl::OkStatus();
   if (!is_sweeping_.exchange(true)) {
     lacking_bytes_ = UINT64_MAX;

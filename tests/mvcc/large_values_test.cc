@@ -115,6 +115,19 @@ TEST_F(LargeValuesTest, FilesWithoutALiveValueAreFreedWithoutAnyRoom) {
   EXPECT_LT(values_on_disk(), 5);
 }
 
+TEST_F(LargeValuesTest, ACompressedFileIsRewrittenIntoLessRoomThanItsLiveValuesTakeInMemory) {
+  store_.PutMany("k", 160, ValueOf(0, 0).substr(0, kBytes / 4).append(kBytes * 3 / 4, ' '));
+  store_.Settle();
+  store_.PutMany("k", 110, "small");
+  CompactAll();
+  const uint64_t compressed = values_on_disk();
+  ASSERT_LT(compressed, 25);
+  store_->SetDiskRoom(8 * kBytes, /*is_full=*/true);
+  store_.PutMany("k", 150, "small");
+  CompactAll();
+  EXPECT_LT(values_on_disk() + 5, compressed);
+}
+
 TEST_F(LargeValuesTest, ARewriteThatFindsTheDiskFullSaysSo) {
   Write(0);
   Write(1, 2);

@@ -63,6 +63,14 @@ class ValueSamplerFactory : public rocksdb::TablePropertiesCollectorFactory {
   }
 };
 
+// RocksDB counts the blocks from that of `begin` up to the one before that of `end`.
+uint64_t BlockBytesBetween(const RocksDb& db, std::string_view begin, std::string_view end) {
+  const rocksdb::Range range(ToSlice(begin), ToSlice(end));
+  uint64_t bytes = 0;
+  db.db().GetApproximateSizes(db.family(kUndo), &range, 1, &bytes).PermitUncheckedError();
+  return bytes;
+}
+
 }  // namespace
 
 // A value of the bound's own revision lives, because a watcher can start there.
@@ -113,18 +121,21 @@ absl::StatusOr<uint64_t> CountLiveBytes(const RocksDb& db, const rocksdb::SstFil
   rocksdb::ReadOptions read;
   read.fill_cache = false;
   const std::unique_ptr<rocksdb::Iterator> it(db.db().NewIterator(read, db.family(kUndo)));
-  uint64_t all = 1;
-  uint64_t live = 0;
-  for (it->Seek(file.smallestkey); it->Valid() && ToView(it->key()) <= file.largestkey;
-       it->Next()) {
+  uint64_t needed = 0;
+  uint64_t live_in_block = 0;
+  std::string previous = file.smallestkey;
+  for (it->Seek(previous); it->Valid() && ToView(it->key()) <= file.largestkey; it->Next()) {
+    const std::string_view key = ToView(it->key());
+    // The file may be compressed, and then a part of a block takes hardly more than all of it.
+    if (const uint64_t block = live_in_block > 0 ? BlockBytesBetween(db, previous, key) : 0)
+      needed += std::min(std::exchange(live_in_block, 0), block * 5 / 4);
+    previous = key;
     // The file's index has the key once more.
-    const uint64_t bytes = 2 * it->key().size() + it->value().size() + kRecordOverheadBytes;
-    all += bytes;
-    if (!IsValueDead(db, ToView(it->key()), bound)) live += bytes;
+    if (!IsValueDead(db, key, bound))
+      live_in_block += 2 * key.size() + it->value().size() + kRecordOverheadBytes;
   }
   KEELSON_TRY(db.CheckRead(it->status(), "drop values"));
-  // The file may be compressed, and its live values a little less than the others.
-  return std::min(live, file.size * live / all * 5 / 4);
+  return needed + live_in_block;
 }
 
 }  // namespace keelson::storage

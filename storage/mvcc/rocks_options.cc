@@ -155,6 +155,8 @@ rocksdb::ColumnFamilyOptions RocksDb::FamilyOptions(Family family) const {
   if (family == kUndo) {
     cf.compaction_filter_factory = MakeUndoFilter(retention_, this);
     cf.table_properties_collector_factories = {MakeValueSampler()};
+    // With a filter, RocksDB would rewrite each file after 30 days, even on a disk without room.
+    cf.periodic_compaction_seconds = 0;
     // A file with both history and values would overlap all history that is still to come.
     cf.sst_partitioner_factory = rocksdb::NewSstPartitionerFixedPrefixFactory(1);
   }

@@ -17,7 +17,8 @@ namespace keelson::storage {
 
 class ValueCollector {
  public:
-  explicit ValueCollector(std::shared_ptr<RocksDb> db) : db_(std::move(db)) {}
+  explicit ValueCollector(std::shared_ptr<RocksDb> db)
+      : db_(std::move(db)), free_bytes_(db_->options().compactions_paused ? 0 : UINT64_MAX) {}
 
   // The sweep begins after the one that is under way.
   void WantSweep() { is_wanted_ = true; }
@@ -34,7 +35,7 @@ class ValueCollector {
   std::atomic<bool> is_wanted_{false};
   std::atomic<bool> is_sweeping_{false};
   std::atomic<int> min_dead_percent_{50};
-  std::atomic<uint64_t> free_bytes_{UINT64_MAX};
+  std::atomic<uint64_t> free_bytes_;
   std::atomic<uint64_t> lacking_bytes_{UINT64_MAX};  // the least room that a rewrite has lacked
   std::string next_;  // The sweep goes on with the file that begins here.
 };

@@ -5,6 +5,7 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
+#include "storage/mvcc/rocks_db.h"
 #include "tests/mvcc/requests.h"
 #include "tests/mvcc/store_harness.h"
 
@@ -126,6 +127,43 @@ TEST_F(LargeValuesTest, ACompressedFileIsRewrittenIntoLessRoomThanItsLiveValuesT
   store_.PutMany("k", 150, "small");
   CompactAll();
   EXPECT_LT(values_on_disk() + 5, compressed);
+}
+
+TEST_F(LargeValuesTest, ARewriteWaitsIfTheLiveValuesCompressWorseThanTheDeadOnes) {
+  store_.PutMany("blank", 120, std::string(kBytes, ' '));
+  for (int key = 0; key < 30; ++key) store_.Put(KeyOf(key), ValueOf(key, 0));
+  store_.Settle();
+  store_->SetDiskRoom(2 << 20, /*is_full=*/true);
+  store_.PutMany("blank", 30, "small");
+  CompactAll();
+  ASSERT_LT(values_on_disk(), 40);
+
+  store_->SetDiskRoom(15 * kBytes, /*is_full=*/true);
+  store_.Compact(store_.PutMany("blank", 120, "small"));
+  ASSERT_EQ(store_.Flush(), absl::OkStatus());
+  const uint64_t before = store_.disk().counters().bytes_written;
+  ASSERT_EQ(store_->StartDropHistory()->Run(), absl::OkStatus());
+  EXPECT_LT(store_.disk().counters().bytes_written - before, 15 * kBytes);
+}
+
+TEST_F(LargeValuesTest, AStoreThatOpensPausedRewritesValuesOnlyWhenItKnowsTheRoom) {
+  Write(0);
+  store_.Compact(Write(1, 8));
+  ASSERT_EQ(store_.Flush(), absl::OkStatus());
+  store_.options().compactions_paused = true;
+  store_.Open();
+  store_.Settle();
+  EXPECT_GT(values_on_disk(), kKeys + 100);
+  store_->SetDiskRoom(100 << 20, /*is_full=*/false);
+  store_.Settle();
+  EXPECT_LT(values_on_disk(), kKeys + 30);
+}
+
+// The clock of these tests stands still, so only the option can show it.
+TEST_F(LargeValuesTest, RocksDbDoesNotRewriteValuesBecauseOfTheirAge) {
+  store_.Close();
+  const auto db = RocksDb::Open(store_.options(), /*read_only=*/false).value();
+  EXPECT_EQ(db->db().GetOptions(db->family(kUndo)).periodic_compaction_seconds, 0);
 }
 
 TEST_F(LargeValuesTest, ARewriteThatFindsTheDiskFullSaysSo) {

@@ -26,7 +26,14 @@ bool ApplyLoop::MayApply() const {
 }
 
 void ApplyLoop::Expect(const std::vector<raft::Entry>& entries) {
-  if (!fetcher_.is_active() || entries.empty()) return;
+  if (fetcher_.is_active() && !entries.empty()) Fetch(entries);
+}
+
+void ApplyLoop::ExpectCommitted(const std::vector<raft::Entry>& entries) {
+  if (!parts_.feed.caught_up()) Fetch(entries);
+}
+
+void ApplyLoop::Fetch(const std::vector<raft::Entry>& entries) {
   if (parts_.feed.stopped() || parts_.store_switch.installing() || parts_.keeper.spent()) return;
   fetcher_.Fetch(entries, parts_.machine->store().View());
 }

@@ -61,8 +61,11 @@ class ApplyLoop {
   // While a store takes the place of another one nothing is applied.
   bool MayApply() const;
   void ApplySome();
+  void Tick() { fetcher_.Tick(); }
   // The log begins to write these entries.
   void Expect(const std::vector<raft::Entry>& entries);
+  // After a start, the entries to replay were in the log already, and the cache is empty.
+  void ExpectCommitted(const std::vector<raft::Entry>& entries);
   bool is_in_large_entry() const { return is_in_large_entry_; }
   // Whether entries of the log have waited long for their apply. Call it at every tick.
   bool WritesWaitLong(Instant now);
@@ -76,6 +79,7 @@ class ApplyLoop {
  private:
   struct Delivery;
 
+  void Fetch(const std::vector<raft::Entry>& entries);
   void StartLarge();
   void AfterLarge(Instant begin);
   void ShowLarge(Instant begin);
@@ -91,7 +95,8 @@ class ApplyLoop {
   NodeContext& context_;
   const Parts parts_;
   const std::function<void()> on_ready_;
-  KeyFetcher fetcher_{*context_.runner};
+  KeyFetcher fetcher_{*context_.runner,
+                      context_.options.election_timeout / context_.options.heartbeat};
   bool is_in_large_entry_ = false;
   raft::Index awaited_;  // the end of the log at `awaited_since_`
   Instant awaited_since_;

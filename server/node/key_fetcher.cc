@@ -50,12 +50,13 @@ void KeyFetcher::StartJob(std::vector<raft::Entry> entries, const storage::ReadV
       },
       [this](Lookups lookups) {
         running_.pop_front();
+        idle_ticks_ = 0;
         NoteLookups(lookups.all, lookups.cold);
       });
 }
 
 size_t KeyFetcher::ReadyAfter(raft::Index applied) const {
-  if (running_.empty() || running_.front() <= applied) return SIZE_MAX;
+  if (running_.empty() || hangs() || running_.front() <= applied) return SIZE_MAX;
   return running_.front() - applied - 1;
 }
 

@@ -17,18 +17,24 @@ namespace keelson::server {
 
 class KeyFetcher {
  public:
-  explicit KeyFetcher(Runner& runner) : runner_(runner) {}
+  KeyFetcher(Runner& runner, int64_t timeout_ticks) : runner_(runner), timeout_(timeout_ticks) {}
 
   void NoteLookups(uint64_t all, uint64_t cold);
-  bool is_active() const { return credit_ > 0; }
+  void Tick() { idle_ticks_ = running_.empty() ? 0 : idle_ticks_ + 1; }
+  bool is_active() const { return credit_ > 0 && !hangs(); }
   void Fetch(const std::vector<raft::Entry>& entries, const storage::ReadViewPtr& view);
   // The number of entries after `applied` that wait for no fetch.
   size_t ReadyAfter(raft::Index applied) const;
 
  private:
+  // No entry waits for a hung fetch, or the member would seem healthy while it applies nothing. The
+  // loop then reads the keys itself, and the other members replace a leader that hangs there.
+  bool hangs() const { return idle_ticks_ >= timeout_; }
   void StartJob(std::vector<raft::Entry> entries, const storage::ReadViewPtr& view);
 
   Runner& runner_;
+  const int64_t timeout_;
+  int64_t idle_ticks_ = 0;           // since a job has ended
   uint64_t credit_ = 0;              // lookups that may hit the cache before fetching stops
   std::deque<raft::Index> running_;  // the first entry of each job
   Lifetime lifetime_;

@@ -65,7 +65,10 @@ void Node::Impl::TakeReady(raft::Ready ready) {
   } else {
     KEELSON_CHECK(ready.messages_after_persist.empty(), "such messages come with a batch");
   }
-  if (!ready.committed.empty()) feed->TakeCommitted(std::move(ready.committed));
+  if (!ready.committed.empty()) {
+    applier->ExpectCommitted(ready.committed);
+    feed->TakeCommitted(std::move(ready.committed));
+  }
   for (const raft::ReadState& read : ready.read_states) {
     reads->Confirmed(read.context, read.index, context.loop->Now());
   }
@@ -113,6 +116,7 @@ void Node::Impl::Tick() {
   proposals->Expire(now, leadership->leaderless_since());
   reads->Expire(now, has_leader);
   early_reads->Tick(now);
+  applier->Tick();
   busy->Tick();
   if (context.stopped) return;
   if (machine->facts().version() >= kForwardTermVersion) forward_probe->Tick();

@@ -23,7 +23,7 @@ class KeyFetcherTest : public ::testing::Test {
 
   storage::StoreHarness store_;
   FakeRunner runner_{Runner::Lane::kFetch};
-  KeyFetcher fetcher_{runner_};
+  KeyFetcher fetcher_{runner_, /*timeout_ticks=*/10};
   raft::Entry entry_{.index = raft::Index(10)};
 };
 

@@ -93,6 +93,19 @@ TEST_F(StallTest, AFollowerWithAHungDiskSendsItsClientsAway) {
   ExpectFollowerToSendClientsAway("check the disk");
 }
 
+TEST_F(StallTest, AFetchOfKeysThatHangsDoesNotStopTheWrites) {
+  ASSERT_TRUE(cluster_.Compact(leader_, 2).ok());
+  cluster_.RunFor(seconds(1));
+  ASSERT_TRUE(cluster_.Put(leader_, "other", "lets the flushed key leave the memory").ok());
+  cluster_.member(leader_).HangLane(server::Runner::Lane::kFetch);
+  ASSERT_TRUE(cluster_.Put(leader_, "k", "misses the cache, so the fetches begin").ok());
+
+  const Outcome first = cluster_.Put(leader_, "k", "waits for its fetch");
+  EXPECT_EQ(first.status, absl::OkStatus());
+  EXPECT_GT(first.took, std::chrono::milliseconds(500));
+  EXPECT_LT(cluster_.Put(leader_, "k", "does not wait").took, std::chrono::milliseconds(100));
+}
+
 TEST_F(StallTest, ALeaderBehindAWrongMtuIsReplacedForGood) {
   for (size_t to = 0; to < 3; ++to) cluster_.network().LimitFrames(IdOf(leader_), IdOf(to), 1400);
   EXPECT_EQ(cluster_.Put(follower_, "k", large_).status, absl::OkStatus());

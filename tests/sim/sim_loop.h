@@ -82,6 +82,7 @@ class SimRunner final : public server::Runner {
   bool IsApplyStalled() const { return loop_.Now() < stalled_until_; }
   // The next large entry takes at least so long.
   void DelayNextApply(Duration delay) { next_apply_ = delay; }
+  void HangLane(Lane lane) { busy_until_[lane] = loop_.Now() + std::chrono::hours(1000); }
   // The process is about to end: what is being done right now is done, as far as the disk lets it.
   void RunWhatIsUnderWay();
   // Hears of each job whose work is done, before its loop does.

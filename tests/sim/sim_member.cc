@@ -189,6 +189,8 @@ bool SimMember::IsApplyStalled() const { return process_ && process_->runner.IsA
 
 void SimMember::DelayNextApply(Duration delay) { process_->runner.DelayNextApply(delay); }
 
+void SimMember::HangLane(server::Runner::Lane lane) { process_->runner.HangLane(lane); }
+
 void SimMember::Wipe() {
   KEELSON_CHECK(process_ == nullptr, "a running process has its disk");
   wiped_ = true;

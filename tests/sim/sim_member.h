@@ -61,6 +61,7 @@ class SimMember {
   void EndApplyStalls();
   bool IsApplyStalled() const;
   void DelayNextApply(Duration delay);
+  void HangLane(server::Runner::Lane lane);
 
   // The disk is replaced by an empty one, as after its loss. REQUIRES: down.
   void Wipe();

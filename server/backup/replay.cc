@@ -20,8 +20,7 @@ namespace {
 
 constexpr uint64_t kReplayFlushBytes = 32 << 20;
 constexpr int kReplayEntryDepth = 120;  // as Machine allows
-// No loop waits for the replay, so no entry counts as large.
-constexpr SliceLimits kReplaySlice{.entries = 4096, .entry_work = 0};
+constexpr SliceLimits kReplaySlice{.entries = 4096};
 
 // Without the drops, the store would need room for all history of the chain.
 absl::Status FlushReplayed(storage::MvccStore& store) {
@@ -60,13 +59,16 @@ void RemoveLastPart(v1::LogEntry* entry) {
 
 class Replayer {
  public:
-  Replayer(storage::OpenedStore store, const Moment& moment, RecordedHash recorded_hash)
-      : machine_(std::move(store), Origin{UINT64_MAX, UINT64_MAX}),
+  Replayer(storage::FileSystem& fs, const std::string& root, storage::OpenedStore store,
+           const Moment& moment, RecordedHash recorded_hash)
+      : fs_(fs),
+        root_(root),
+        machine_(std::move(store), Origin{UINT64_MAX, UINT64_MAX}),
         moment_(moment),
         hash_(recorded_hash == RecordedHash::kCompare ? moment.chain.hash : std::nullopt),
         index_(machine_.applied().value()) {}
 
-  absl::Status Run(storage::FileSystem& fs, const Backup::Progress& progress) {
+  absl::Status Run(const Backup::Progress& progress) {
     absl::Status status = machine_.Load();
     if (status.ok()) status = CompareIfHashed();
     const uint64_t first = index_;
@@ -76,7 +78,7 @@ class Replayer {
         if (progress) progress(index_ - first, moment_.last_index - first);
         return !done();
       };
-      status = ReadChanges(fs, moment_.chain.path + backup_files::kChangesSuffix, visit);
+      status = ReadChanges(fs_, moment_.chain.path + backup_files::kChangesSuffix, visit);
     }
     if (!status.ok()) return status;
     if (!done() || (moment_.revision && *moment_.revision != revision())) {
@@ -95,6 +97,7 @@ class Replayer {
 
   bool done() const { return reached_revision_ || index_ >= moment_.last_index; }
   int64_t revision() const { return machine_.store().revision(); }
+  uint64_t RoomToSpill() const { return fs_.FreeBytes(root_).value_or(0); }
 
   absl::Status AddPage(const v1::LogPage& page) {
     for (const v1::BackupEntry& entry : page.entries()) {
@@ -166,6 +169,7 @@ class Replayer {
     for (const auto& put : entry.puts()) puts.push_back({put.key(), put.value(), put.lease()});
     v1::LogEntry copy = entry;
     const auto batch = store.NewBatch();
+    batch->HandOver(RoomToSpill());
     const ApplyResult result = puts.empty()
                                    ? applier.Apply(copy, /*want_response=*/false, *batch)
                                    : applier.ApplyPuts(puts, copy, /*want_response=*/false, *batch);
@@ -173,10 +177,18 @@ class Replayer {
     return batch->revision();
   }
 
+  // As in a member, a large delete needs little memory. Only the other thread is missing.
+  absl::StatusOr<AppliedSlice> ApplyNext() {
+    if (!machine_.front_is_large()) return machine_.ApplySlice(kReplaySlice);
+    machine_.StartLarge(RoomToSpill())();
+    if (const auto ingest = machine_.ContinueLarge()) ingest();
+    return machine_.FinishLarge();
+  }
+
   absl::Status ApplyQueued() {
     queued_revisions_ = 0;
     while (machine_.has_work()) {
-      const auto slice = machine_.ApplySlice(kReplaySlice);
+      const auto slice = ApplyNext();
       if (!slice.ok()) return slice.status();
       if (slice->facts_changed || slice->access_changed) trial_.reset();
       if (machine_.store().unflushed_bytes() < kReplayFlushBytes) continue;
@@ -192,6 +204,8 @@ class Replayer {
     return found.ok() ? CompareHashes(*hash_, *found) : found.status();
   }
 
+  storage::FileSystem& fs_;
+  const std::string& root_;
   Machine machine_;
   const Moment& moment_;
   const std::optional<v1::StateHash> hash_;
@@ -223,7 +237,7 @@ class BackupAtMoment final : public Backup {
     if (auto status = full_->Unpack(root, options, progress); !status.ok()) return status;
     auto opened = storage::OpenCurrent(&fs_, root, options);
     if (!opened.ok()) return opened.status();
-    return Replayer(*std::move(opened), moment_, recorded_hash_).Run(fs_, progress);
+    return Replayer(fs_, root, *std::move(opened), moment_, recorded_hash_).Run(progress);
   }
 
  private:

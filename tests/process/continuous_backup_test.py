@@ -14,6 +14,7 @@ import signal
 import socket
 import struct
 import subprocess
+import sys
 import tempfile
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -397,8 +398,7 @@ def a_revision_inside_an_entry_with_several_writes_is_restored(members, _model, 
     single.kill(0)
 
 
-def a_restore_frees_the_history_that_the_cluster_has_compacted(members, _model, directory):
-    directory = directory.with_name("compacted")
+def follow_a_single_member(members, directory):
     directory.mkdir()
     single = Members(Path(tempfile.mkdtemp(dir=members.root)), members.stack, 31690)
     single.peers, url = single.peers[:1], single.clients[0]
@@ -406,6 +406,12 @@ def a_restore_frees_the_history_that_the_cluster_has_compacted(members, _model, 
     single.wait_until_ready(0)
     follower = Follower(members.stack, [url], directory)
     follower.wait_for(FULL_BACKUP)
+    return single, url, follower
+
+
+def a_restore_frees_the_history_that_the_cluster_has_compacted(members, _model, directory):
+    directory = directory.with_name("compacted")
+    single, url, follower = follow_a_single_member(members, directory)
     for _ in range(40):
         written = call(url, "kv/put", key=encode("large"), value=encode("x" * 1000000))
     call(url, "kv/compaction", revision=written["header"]["revision"])
@@ -417,6 +423,28 @@ def a_restore_frees_the_history_that_the_cluster_has_compacted(members, _model, 
     subprocess.run([BIN / "kvd", "snapshot", "restore", directory, "--at", "latest", f"--data-dir={restored}"],
                    capture_output=True, timeout=60, check=True)
     assert 0 < sum(table.stat().st_size for table in restored.rglob("*.sst")) < 10_000_000
+
+
+def peak_kib(*command):
+    """A child inherits the peak of its parent's memory, so a new interpreter starts the command."""
+    script = ("import resource, subprocess, sys; subprocess.run(sys.argv[1:], stdout=sys.stderr, check=True);"
+              "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)")
+    return int(subprocess.check_output([sys.executable, "-c", script, *command], timeout=120))
+
+
+def a_restore_does_not_hold_the_values_of_a_large_delete_in_memory(members, _model, directory):
+    directory = directory.with_name("deleted")
+    single, url, follower = follow_a_single_member(members, directory)
+    for number in range(200):
+        written = call(url, "kv/put", key=encode(f"large/{number}"), value=encode("x" * 1000000))
+    call(url, "kv/deleterange", key=encode("large/"), range_end=encode("large0"))
+    call(url, "kv/put", key=encode("marker"), value=encode("after the delete"))
+    follower.wait_until_stored("after the delete")
+    follower.stop()
+    single.kill(0)
+    for at in (written["header"]["revision"], "latest"):
+        peak = peak_kib(BIN / "kvd", "snapshot", "restore", directory, "--at", at, f"--data-dir={single.root}/at-{at}")
+        assert peak < 150_000, (at, peak)
 
 
 def main():
@@ -445,6 +473,7 @@ def main():
                          a_second_follower_is_refused_and_keep_spares_the_followed_backup,
                          a_revision_inside_an_entry_with_several_writes_is_restored,
                          a_restore_frees_the_history_that_the_cluster_has_compacted,
+                         a_restore_does_not_hold_the_values_of_a_large_delete_in_memory,
                          a_wiped_cluster_with_the_same_id_begins_a_new_backup_and_removes_none):
             scenario(members, model, directory)
             print("ok:", scenario.__name__.replace("_", " "), flush=True)

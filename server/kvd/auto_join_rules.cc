@@ -27,8 +27,12 @@ absl::Status CheckAutoJoinFlags(const KvdFlags& flags) {
   if (flags.optional_member_timeout < std::chrono::seconds(1)) {
     return absl::InvalidArgumentError("--optional-member-timeout must be at least 1s");
   }
-  if (flags.initializer_url.empty()) return absl::OkStatus();
-  return CheckToldUrl("initializer-url", flags.initializer_url);
+  if (!flags.initializer_url.empty()) return CheckToldUrl("initializer-url", flags.initializer_url);
+  if (!flags.auto_join || flags.initial_cluster_state == "existing") return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "--auto-join needs --initializer-url or --initial-cluster-state existing, because members "
+      "that have all lost their data must not start an empty cluster. Without an initializer, "
+      "start the cluster once without --auto-join");
 }
 
 // Returns null if the response is an error, comes from another cluster, or lacks the member.

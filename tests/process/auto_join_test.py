@@ -31,7 +31,8 @@ class AutoJoinTest(TlsMembers):
     def launch(self, *names, flags=None):
         def listed(members):
             return ",".join(f"{one}={self.peer_scheme}://127.0.0.1:{self.peers[one]}" for one in members)
-        lists = {"initial-cluster": listed(FIRST), "optional-members": listed(OPTIONAL)}
+        lists = {"initial-cluster": listed(FIRST), "optional-members": listed(OPTIONAL),
+                 "initializer-url": listed(["init"]).removeprefix("init=")}
         for name in names:
             (self.dir / f"{name}.log").unlink(missing_ok=True)
             self.start(name, "http", self.peer_scheme, self.peer_scheme, lists | self.flags | (flags or {}))
@@ -55,7 +56,9 @@ class AutoJoinTest(TlsMembers):
         self.wait("a write succeeds", lambda: self.kvctl("put", "k", "kept").returncode == 0)
 
     def start_cluster(self, names=FIRST):
-        self.launch(*names)
+        self.launch("init", *names)
+        self.assertEqual(self.processes["init"].wait(DEADLINE), 0)
+        del self.processes["init"]
         self.write_key()
         self.expect_voters(names)
 
@@ -77,7 +80,7 @@ class AutoJoinTest(TlsMembers):
         return max(one[-1] - one[0] for one in times if one)
 
     def test_a_first_start_waits_for_a_member_that_is_cut_off(self):
-        self.launch("m3")
+        self.launch("init", "m3")
         self.expect_waiting("m3", "start m1")
         self.processes["m3"].send_signal(signal.SIGSTOP)
         self.launch("m1", "m2")
@@ -113,8 +116,10 @@ class AutoJoinTest(TlsMembers):
         self.launch("m3", flags={"force-new-cluster": "true"})
         self.expect_voters(FIRST)
 
-    def test_three_empty_members_of_an_existing_cluster_wait_for_a_restore(self):
-        self.start_cluster()
+    def test_three_empty_members_without_an_initializer_wait_for_a_restore(self):
+        self.flags["initializer-url"] = ""
+        self.launch(*FIRST, flags={"auto-join": "false", "optional-members": "", "optional-member-timeout": "1m"})
+        self.write_key()
         self.kvctl("snapshot", "save", "backup.db").check_returncode()
         self.lose(*FIRST)
         self.flags["initial-cluster-state"] = "existing"
@@ -129,12 +134,7 @@ class AutoJoinTest(TlsMembers):
         self.expect_voters(FIRST)
 
     def test_empty_members_start_a_cluster_only_while_the_initializer_runs(self):
-        self.flags["initializer-url"] = f"http://127.0.0.1:{self.peers['init']}"
-        self.launch("init", *FIRST)
-        self.assertEqual(self.processes["init"].wait(DEADLINE), 0)
-        del self.processes["init"]
-        self.write_key()
-        self.expect_voters(FIRST)
+        self.start_cluster()
         self.lose(*FIRST)
         self.launch(*FIRST)
         self.expect_waiting("m1", NO_DATA, "m2 is empty", "m3 is empty")
@@ -206,6 +206,7 @@ class AutoJoinTest(TlsMembers):
 
     def test_contradicting_flags_are_refused(self):
         for flag, value, error in (("auto-join", "false", "need --auto-join"),
+                                   ("initializer-url", "", "must not start an empty cluster"),
                                    ("wal-dir", "log", "leave out --wal-dir"),
                                    ("optional-members", "m4", "--optional-members: "),
                                    ("initial-cluster", "", "at least three")):

@@ -175,6 +175,10 @@ absl::Status Members::Remove(const client::Client& client, Machine& machine) con
     return client.cluster().Remove(member->id).status();
   }));
   if (!machine.facts.has_secret && !machine.facts.has_member_data) return absl::OkStatus();
+  if (machine.facts.has_member_data) {
+    context_.progress(machine.label() +
+                      ": moving its former member's data to /var/lib/keelson/data.removed");
+  }
   machine.facts.has_secret = machine.facts.has_member_data = false;
   return machine.Run({"retire_member"});
 }

@@ -56,11 +56,15 @@ start_member() { systemctl --quiet enable kvd; systemctl --no-block start kvd; }
 
 # REQUIRES: the store does not list this machine as a member.
 retire_member() {
+  local number=1
   lock
   stop kvd
   systemctl reset-failed kvd 2>/dev/null || true
   if [ -e $data ]; then
-    rm -rf $data.removed $data/admin.token
+    rm -f $data/admin.token
+    # An earlier copy may hold writes that a restored quorum has lost.
+    while [ -e $data.removed.$number ]; do number=$((number + 1)); done
+    [ ! -e $data.removed ] || mv $data.removed $data.removed.$number
     mv $data $data.removed
   fi
   rm -f $etc/copied.jaas $etc/cluster.secret

@@ -102,7 +102,9 @@ bool IsKnownAsRevoked(const AgentFlags& flags) {
 }
 
 void StopContainersOfRevoked(const AgentFlags& flags) {
-  Warn("this host was revoked, so it runs no container until it joins again with a new token");
+  Warn(
+      "this host was revoked, so it runs no container until it joins again with a new token "
+      "(kvctl node add)");
   const absl::Status stopped = StopAllContainers(engine::Docker(flags.engine));
   if (!stopped.ok()) AgentLog(Log).Warn("can't stop the containers of this host", stopped);
 }

@@ -27,6 +27,12 @@ absl::Status CheckAutoJoinFlags(const KvdFlags& flags) {
   if (flags.optional_member_timeout < std::chrono::seconds(1)) {
     return absl::InvalidArgumentError("--optional-member-timeout must be at least 1s");
   }
+  if (flags.initializer_url == flags.initial_advertise_peer_urls &&
+      flags.initial_cluster_state == "existing" && !flags.initializer_url.empty()) {
+    return absl::InvalidArgumentError(
+        "the initializer starts a new cluster; leave out --initial-cluster-state existing, here "
+        "and on the members");
+  }
   if (!flags.initializer_url.empty()) return CheckToldUrl("initializer-url", flags.initializer_url);
   if (!flags.auto_join || flags.initial_cluster_state == "existing") return absl::OkStatus();
   return absl::InvalidArgumentError(
@@ -156,8 +162,8 @@ absl::StatusOr<NodeOptions::Joined> FindUnusedId(const std::vector<std::string>&
   return absl::UnavailableError(
       cluster_responds
           ? "the cluster has not added this member yet, which needs a quorum and a leader with "
-            "--auto-join. If a majority has lost its data, start one survivor with "
-            "--force-new-cluster"
+            "--auto-join. Only if a majority has lost its data, check that a survivor has the "
+            "cluster's keys (kvd inspect), and start it with --force-new-cluster"
           : "no member with data responds, and this member may not start a new cluster. If all "
             "data is lost, restore a backup on one member (kvd snapshot restore)");
 }

@@ -17,8 +17,9 @@ absl::Status Removed(const NodeOptions& options) {
   return MarkMemberRemoved(absl::FailedPreconditionError(absl::StrCat(
       "this member has been removed from the cluster. Keep --data-dir ", options.data_dir,
       ": if another member was started with --force-new-cluster, it may hold writes that the "
-      "cluster lacks (kvd inspect). To have a member here again, move the directory aside, add a "
-      "new member (kvctl member add), and start it with --initial-cluster-state existing")));
+      "cluster lacks (kvd inspect). To have a member here again, run `kvctl node add` if `kvctl "
+      "init` has set up this machine. Otherwise move the directory aside, add a new member (kvctl "
+      "member add), and start it with --initial-cluster-state existing")));
 }
 
 absl::Status WrongDirectory(const NodeOptions& options, raft::NodeId self) {

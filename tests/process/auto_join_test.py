@@ -204,6 +204,11 @@ class AutoJoinTest(TlsMembers):
         self.processes["m4"].terminate()
         self.assertEqual(self.processes["m4"].wait(DEADLINE), 0)
 
+    def test_an_initializer_of_an_existing_cluster_is_refused(self):
+        self.launch("init", flags={"initial-cluster-state": "existing"})
+        self.assertEqual(self.processes["init"].wait(DEADLINE), 2)
+        self.assertIn("leave out --initial-cluster-state", (self.dir / "init.log").read_text())
+
     def test_contradicting_flags_are_refused(self):
         for flag, value, error in (("auto-join", "false", "need --auto-join"),
                                    ("initializer-url", "", "must not start an empty cluster"),

@@ -55,10 +55,13 @@ class AutoJoinTest(TlsMembers):
     def write_key(self):
         self.wait("a write succeeds", lambda: self.kvctl("put", "k", "kept").returncode == 0)
 
-    def start_cluster(self, names=FIRST):
-        self.launch("init", *names)
+    def await_initializer(self):
         self.assertEqual(self.processes["init"].wait(DEADLINE), 0)
         del self.processes["init"]
+
+    def start_cluster(self, names=FIRST):
+        self.launch("init", *names)
+        self.await_initializer()
         self.write_key()
         self.expect_voters(names)
 
@@ -86,6 +89,7 @@ class AutoJoinTest(TlsMembers):
         self.launch("m1", "m2")
         self.expect_waiting("m1", "start m3", "m2 is empty")
         self.processes["m3"].send_signal(signal.SIGCONT)
+        self.await_initializer()
         self.write_key()
         self.expect_voters(FIRST)
 

@@ -5,7 +5,7 @@ import json
 from lab.check import check
 from lab.checks.people import Person, authentication
 from lab.cluster import Lab
-from lab.commands import require, wait_until
+from lab.commands import require
 from lab.project import Project
 
 OWNER = """\
@@ -22,17 +22,10 @@ def deploys(person: Person, project: Project, refusal: str = "") -> None:
 
 
 def reports_of_hosts(lab: Lab, since: int) -> str:
-    """Returns all that the hosts have written from this revision until now."""
-    keys = lab.json("get", "/keelson/hosts/", "--prefix", "--keys-only")["kvs"]
-    last = max(int(key["mod_revision"]) for key in keys)
-    lab.user.start("reports", "kvctl", "watch", "--prefix", f"--rev={since}", "/keelson/hosts/",
-                   "--", "printenv", "ETCD_WATCH_VALUE", "ETCD_WATCH_REVISION")
-    try:
-        wait_until("the watch has caught up",
-                   lambda: all(text in lab.user.news("reports") for text in (f"\n{last}\n", "check fails")), 60)
-    finally:
-        lab.user.kill("reports")
-    return lab.user.news("reports")
+    """Returns what the hosts had reported at each revision from this one until now."""
+    now = lab.json("get", "/keelson/hosts/", "--prefix", "--keys-only")["header"]["revision"]
+    return "".join(lab.kvctl("get", "/keelson/hosts/", "--prefix", f"--rev={revision}").stdout
+                   for revision in range(since, now + 1))
 
 
 @check("owners", "a deployer uses the volume or network of another application only once it is shared")

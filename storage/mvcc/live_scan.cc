@@ -12,10 +12,10 @@ KeyRange AttachmentsOf(int64_t lease, std::string_view from) {
 }
 
 // A gap mostly ends at a key. A probe finds it without the seek in every level of the database.
-absl::StatusOr<LiveScan::Found> LiveScan::Step() {
+absl::StatusOr<LiveScan::Found> LiveScan::StepOrJump() {
   const KeyRange& rest = records_.rest();
   if (passed_ == 0) stretch_begin_ = rest.begin;
-  std::optional<std::string> target = rest.empty() ? std::nullopt : FindJump();
+  std::optional<std::string> target = FindJump();
   if (target) ++passed_;
   KEELSON_TRY_VALUE(found, target ? records_.Probe(*std::move(target)) : records_.Step());
   if (found == Found::kEnd) {
@@ -36,7 +36,7 @@ std::optional<std::string> LiveScan::FindJump() {
   const std::string& from = records_.rest().begin;
   const MvccOptions& options = db_.options();
   const bool is_long = passed_ - passed_at_lookup_ >= options.gap_records;
-  if (records_.is_positioned() && !is_long) return std::nullopt;
+  if ((records_.is_positioned() && !is_long) || records_.rest().empty()) return std::nullopt;
   passed_at_lookup_ = passed_;
   std::optional<std::string> target =
       db_.gaps(source_.family).Skip(from, source_.revision, is_long ? 0 : options.gap_records);

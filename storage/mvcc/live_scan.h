@@ -41,7 +41,10 @@ class LiveScan {
         records_(source_.reader, source_.family, std::move(range)) {}
 
   // Does a bounded amount of work. A record is valid until the next call.
-  absl::StatusOr<Found> Step();
+  absl::StatusOr<Found> Step() {
+    if (passed_ == 0 && records_.StepInFiles()) return Found::kRecord;
+    return StepOrJump();
+  }
   std::string_view key() const { return records_.key(); }
   std::string_view value() const { return records_.value(); }
   absl::StatusOr<VersionPtr> version() const { return records_.version(); }
@@ -66,6 +69,7 @@ class LiveScan {
   void Restart(KeyRange range);
 
  private:
+  absl::StatusOr<Found> StepOrJump();
   std::optional<std::string> FindJump();
   void Pause(Found last);
   void EndStretch(std::string_view end);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/container/inlined_vector.h"
 #include "base/try.h"
 
 namespace keelson::storage {
@@ -14,6 +13,13 @@ constexpr uint64_t kMaxHidden = 64;
 constexpr size_t kFirstPageSize = 4;
 constexpr size_t kMaxPageSize = 64;
 
+template <typename Record>
+Record PopBack(std::vector<Record>* page) {
+  Record last = std::move(page->back());
+  page->pop_back();
+  return last;
+}
+
 }  // namespace
 
 absl::StatusOr<MergedScan::Found> MergedScan::Step() {
@@ -21,12 +27,39 @@ absl::StatusOr<MergedScan::Found> MergedScan::Step() {
     if (rest_.empty()) return Found::kEnd;
     if (files_ == nullptr || IsOutdated()) Open(kMaxHidden);
     KEELSON_TRY(MoveInFiles());
-    if (page_.empty() && page_size_ > 0) KEELSON_TRY(FillPage());
+    if (page_size_ > 0 && !has_page()) KEELSON_TRY(FillPage());
     if (IsOutdated()) continue;
+    if (family_ == kLatest) return TakeNext();
     KEELSON_TRY_VALUE(found, TakeNext());
-    if (found != Found::kNothing || family_ == kLatest) return found;
+    if (found != Found::kNothing) return found;
   }
   return Found::kNothing;
+}
+
+bool MergedScan::StepInFiles() {
+  if (position_ != Position::kShown || family_ != kLatest) return false;
+  if (page_size_ > 0 && new_keys_.empty()) return false;
+  files_->Next();
+  position_ = Position::kMoved;
+  if (!files_->Valid()) return false;
+  const std::string_view next = ToView(files_->key());
+  if (!new_keys_.empty() && next >= new_keys_.back()->key) return false;
+  if (below_.files == nullptr && (reader_.buffer_->MayHaveChanged(next) || IsOutdated()))
+    return false;
+  value_ = ToView(files_->value());
+  VersionHead head;
+  if (!DecodeVersionHead(value_, &head) || head.deleted || head.mod > reader_.bound_) return false;
+  MoveBehind(next);
+  position_ = Position::kShown;
+  return true;
+}
+
+// Most keys of a range have the size of the one before them.
+void MergedScan::MoveBehind(std::string_view key) {
+  if (rest_.begin.size() != key.size() + 1) rest_.begin.resize(key.size() + 1);
+  key.copy(rest_.begin.data(), key.size());
+  rest_.begin.back() = '\0';
+  if (version_ != nullptr) version_ = nullptr;
 }
 
 void MergedScan::Open(uint64_t max_hidden) {
@@ -43,7 +76,7 @@ void MergedScan::Open(uint64_t max_hidden) {
     read.iterate_upper_bound = &upper_bound_;
   }
   files_.reset(reader_.db().db().NewIterator(read, reader_.db().family(family_)));
-  is_positioned_ = false;
+  position_ = Position::kNone;
 }
 
 // Whether versions have moved from the buffer to files that the iterator does not see.
@@ -52,16 +85,14 @@ bool MergedScan::IsOutdated() const {
 }
 
 absl::Status MergedScan::MoveInFiles() {
-  if (is_positioned_ && !has_shown_file_) return absl::OkStatus();
-  if (is_positioned_) {
-    files_->Next();
-  } else {
+  if (position_ == Position::kChecked) return absl::OkStatus();
+  if (position_ == Position::kShown) files_->Next();
+  if (position_ == Position::kNone) {
     files_->Seek(rest_.begin);
-    page_.clear();
+    DropPage();
     page_size_ = family_ == kLatest && below_.files != nullptr ? 0 : kFirstPageSize;
   }
-  is_positioned_ = true;
-  has_shown_file_ = false;
+  position_ = Position::kChecked;
   hidden_until_.reset();
   if (files_->Valid()) return absl::OkStatus();
   if (!files_->status().IsIncomplete()) return reader_.db().CheckRead(files_->status(), "range");
@@ -75,60 +106,74 @@ absl::Status MergedScan::MoveInFiles() {
 
 absl::Status MergedScan::FillPage() {
   if (family_ == kLatest) {
-    reader_.buffer_->ListNewKeys(rest_, page_size_, &page_);
+    reader_.buffer_->ListNewKeys(rest_, page_size_, &new_keys_);
   } else {
-    KEELSON_TRY(reader_.layer_->List(family_, rest_, reader_.writes_, page_size_, &page_));
-    if (below_.layer != nullptr)
-      KEELSON_TRY(below_.layer->List(family_, rest_, RecordLayer::kAllWrites, page_size_, &page_));
+    KEELSON_TRY(ListLayers());
   }
+  std::reverse(new_keys_.begin(), new_keys_.end());
+  std::reverse(written_.begin(), written_.end());
+  const bool is_last = new_keys_.size() + written_.size() < page_size_;
+  page_size_ = is_last ? 0 : std::min(2 * page_size_, kMaxPageSize);
+  return absl::OkStatus();
+}
+
+absl::Status MergedScan::ListLayers() {
+  KEELSON_TRY(reader_.layer_->List(family_, rest_, reader_.writes_, page_size_, &written_));
+  if (below_.layer != nullptr)
+    KEELSON_TRY(below_.layer->List(family_, rest_, RecordLayer::kAllWrites, page_size_, &written_));
   // The newer generation comes first, and wins if it has written the record.
   const auto precedes = [](const BufferedRecord& a, const BufferedRecord& b) {
     const int order = a.key.compare(b.key);
     return order != 0 ? order < 0 : a.is_written && !b.is_written;
   };
-  const auto older = std::is_sorted_until(page_.begin(), page_.end(), precedes);
-  std::inplace_merge(page_.begin(), older, page_.end(), precedes);
-  const auto end = std::unique(page_.begin(), page_.end(),
+  const auto older = std::is_sorted_until(written_.begin(), written_.end(), precedes);
+  std::inplace_merge(written_.begin(), older, written_.end(), precedes);
+  const auto end = std::unique(written_.begin(), written_.end(),
                                [](const auto& a, const auto& b) { return a.key == b.key; });
-  page_.resize(std::min<size_t>(end - page_.begin(), page_size_));
-  page_size_ = page_.size() < page_size_ ? 0 : std::min(2 * page_size_, kMaxPageSize);
-  std::reverse(page_.begin(), page_.end());
-  if (family_ != kLatest) return absl::OkStatus();
-  absl::InlinedVector<std::string_view, kMaxPageSize> keys;
-  for (const BufferedRecord& record : page_) keys.push_back(record.key);
-  reader_.buffer_->Prefetch(keys);
+  written_.resize(std::min<size_t>(end - written_.begin(), page_size_));
   return absl::OkStatus();
 }
 
+void MergedScan::DropPage() {
+  new_keys_.clear();
+  written_.clear();
+}
+
 absl::StatusOr<MergedScan::Found> MergedScan::TakeNext() {
-  if (hidden_until_ && (page_.empty() || page_.back().key >= *hidden_until_)) {
+  if (hidden_until_ && (!has_page() || next_of_page() >= *hidden_until_)) {
     rest_.begin = *hidden_until_;
-    is_positioned_ = false;
+    position_ = Position::kNone;
     passed_ += kMaxHidden;
     return Found::kNothing;
   }
   const bool has_file = files_->Valid();
-  if (!has_file && page_.empty()) return Found::kEnd;
-  const int order = !has_file ? 1 : page_.empty() ? -1 : files_->key().compare(page_.back().key);
-  has_shown_file_ = order <= 0;
-  rest_.begin.assign(has_shown_file_ ? ToView(files_->key()) : page_.back().key).push_back('\0');
-  version_ = nullptr;
+  if (!has_file && !has_page()) return Found::kEnd;
+  const std::string_view next_of_files = has_file ? ToView(files_->key()) : std::string_view();
+  const int order = !has_file ? 1 : !has_page() ? -1 : next_of_files.compare(next_of_page());
+  const bool is_in_files = order <= 0;
+  MoveBehind(is_in_files ? next_of_files : next_of_page());
+  if (is_in_files) {
+    position_ = Position::kShown;
+    value_ = ToView(files_->value());
+  }
+  if (family_ == kLatest) return ShowLatest(order >= 0 ? PopBack(&new_keys_) : nullptr);
   if (order >= 0) {
-    BufferedRecord buffered = std::move(page_.back());
-    page_.pop_back();
+    BufferedRecord buffered = PopBack(&written_);
     if (buffered.is_written) return ShowValue(std::move(buffered.value));
   }
-  if (has_shown_file_) value_ = ToView(files_->value());
-  if (family_ == kLatest) return ShowLatest(has_shown_file_);
-  return has_shown_file_ ? Found::kRecord : ShowValue(std::nullopt);
+  return is_in_files ? Found::kRecord : ShowValue(std::nullopt);
 }
 
-absl::StatusOr<MergedScan::Found> MergedScan::ShowLatest(bool is_in_files) {
+// The key comes from the files if `created` is null. IsOutdated must be asked after the buffer,
+// which may have lost the key to a flush just before.
+absl::StatusOr<MergedScan::Found> MergedScan::ShowLatest(VersionPtr created) {
   const Revision bound = reader_.bound_;
+  const bool may_have_changed = below_.files == nullptr && reader_.buffer_->MayHaveChanged(key());
+  if (created != nullptr && !may_have_changed && created->mod() <= bound && !IsOutdated())
+    return ShowVersion(std::move(created));
   std::optional<VersionPtr> newest;
-  if (below_.files == nullptr && (!is_in_files || reader_.buffer_->MayBeUnflushed(key())))
-    newest = reader_.buffer_->Find(key(), bound, false);
-  if (!newest && (!is_in_files || IsOutdated())) {
+  if (created != nullptr || may_have_changed) newest = reader_.buffer_->Find(key(), bound, false);
+  if (!newest && (created != nullptr || IsOutdated())) {
     KEELSON_TRY_VALUE(found, reader_.ReadLatest(key()));
     return ShowVersion(std::move(found));
   }
@@ -163,7 +208,7 @@ absl::StatusOr<VersionPtr> MergedScan::version() const {
 }
 
 absl::StatusOr<MergedScan::Found> MergedScan::Probe(std::string at) {
-  is_positioned_ = false;
+  position_ = Position::kNone;
   passed_ = 0;
   rest_.begin = std::move(at);
   if (rest_.empty()) return Found::kEnd;
@@ -196,15 +241,15 @@ void MergedScan::Restart(KeyRange range) {
   if (range.end.has_value() != rest_.end.has_value()) files_ = nullptr;
   rest_ = std::move(range);
   if (rest_.end) upper_bound_ = *rest_.end;  // RocksDB reads the bound anew at each seek.
-  is_positioned_ = false;
+  position_ = Position::kNone;
 }
 
 void MergedScan::Pause() {
   files_ = nullptr;
   below_ = {};
-  page_.clear();
+  DropPage();
   version_ = nullptr;
-  is_positioned_ = false;
+  position_ = Position::kNone;
   is_bulk_ = true;
 }
 

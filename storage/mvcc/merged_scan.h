@@ -28,6 +28,9 @@ class MergedScan {
 
   // Does a bounded amount of work. A record is valid until the next call.
   absl::StatusOr<Found> Step();
+  // The usual step of a long range, which is much cheaper: to a key of the files that exists, and
+  // that nothing has changed. If it returns false, the scan has not moved on.
+  bool StepInFiles();
   // Like Step, but looks only at the key `at`, which spares the seek. The scan goes on behind it.
   absl::StatusOr<Found> Probe(std::string at);
   // Steps to the next record, however long that takes. Returns false at the end.
@@ -44,7 +47,7 @@ class MergedScan {
   uint64_t passed() const { return passed_; }
   const KeyRange& rest() const { return rest_; }
   // Whether the next Step needs no seek.
-  bool is_positioned() const { return is_positioned_; }
+  bool is_positioned() const { return position_ != Position::kNone; }
 
   // Goes on with another range, which is cheaper than another scan.
   void Restart(KeyRange range);
@@ -52,12 +55,27 @@ class MergedScan {
   void Pause();
 
  private:
+  // Where `files_` is.
+  enum class Position {
+    kNone,
+    kShown,    // at the record before `rest_`
+    kMoved,    // at the next record, or it has stopped for a reason that is not known yet
+    kChecked,  // at the next record, at the end, or before `hidden_until_`
+  };
+
   void Open(uint64_t max_hidden);
   absl::Status MoveInFiles();
   absl::Status FillPage();
+  absl::Status ListLayers();
+  bool has_page() const { return !new_keys_.empty() || !written_.empty(); }
+  std::string_view next_of_page() const {
+    return family_ == kLatest ? new_keys_.back()->key : written_.back().key;
+  }
+  void DropPage();
+  void MoveBehind(std::string_view key);
   bool IsOutdated() const;
   absl::StatusOr<Found> TakeNext();
-  absl::StatusOr<Found> ShowLatest(bool is_in_files);
+  absl::StatusOr<Found> ShowLatest(VersionPtr created);
   Found ShowVersion(VersionPtr version);
   Found ShowValue(std::optional<std::string> value);
 
@@ -70,12 +88,13 @@ class MergedScan {
   uint64_t opened_at_ = 0;    // WriteBuffer::flushes
   rocksdb::Slice upper_bound_;
   std::unique_ptr<rocksdb::Iterator> files_;
-  bool is_positioned_ = false;
-  bool has_shown_file_ = false;              // `files_` is at the record before `rest_`.
+  Position position_ = Position::kNone;
   std::optional<std::string> hidden_until_;  // `files_` has given up among deletions, before this.
 
-  std::vector<BufferedRecord> page_;  // the next keys of the buffer, the nearest last
-  size_t page_size_ = 0;              // of the next page; 0: there is none
+  // The page has the next keys of the buffer, the nearest last.
+  std::vector<VersionPtr> new_keys_;     // the page of "latest"
+  std::vector<BufferedRecord> written_;  // the page of any other family
+  size_t page_size_ = 0;                 // of the next page; 0: there is none
 
   std::string_view value_;
   VersionPtr version_;  // One of these two holds `value_`, unless `files_` does.

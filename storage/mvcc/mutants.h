@@ -55,6 +55,13 @@ inline constexpr bool kMutantRangeSkipsFrozen = true;
 KEELSON_DEFINE_MUTANT(kMutantRangeSkipsFrozen, "RANGE_SKIPS_FROZEN");
 #endif
 
+// A range shows a new key as it was created, although it has been overwritten since.
+#ifdef KEELSON_MUTANT_RANGE_SHOWS_FIRST_VERSION
+inline constexpr bool kMutantRangeShowsFirstVersion = true;
+#else
+KEELSON_DEFINE_MUTANT(kMutantRangeShowsFirstVersion, "RANGE_SHOWS_FIRST_VERSION");
+#endif
+
 // A large value is removed once it is overwritten, although the history still needs it.
 #ifdef KEELSON_MUTANT_VALUE_DIES_WHEN_REPLACED
 inline constexpr bool kMutantValueDiesWhenReplaced = true;

@@ -27,6 +27,16 @@ auto FirstChangeFrom(const Generation& generation, Revision revision) {
       [revision](const BufferedChange& change) { return change.now->mod() < revision; });
 }
 
+void AppendNewKeys(const Generation& generation, const KeyRange& range, size_t limit,
+                   std::vector<VersionPtr>* out) {
+  const auto first = generation.new_keys.lower_bound(range.begin);
+  auto last = first;
+  for (; limit > 0 && last != generation.new_keys.end(); --limit, ++last)
+    FetchVersion(last->get(), 2);
+  const auto is_in_range = [&](const VersionPtr& version) { return range.Contains(version->key); };
+  out->insert(out->end(), first, std::partition_point(first, last, is_in_range));
+}
+
 }  // namespace
 
 UndoHead BufferedChange::head() const {
@@ -58,7 +68,6 @@ BufferedChange::Origin WriteBuffer::SetNewest(KeyTable::Entry& entry, const Vers
   }
   entry.SetUnflushed(version, static_cast<uint32_t>(newest.size()));
   newest.push_back(version);
-  changed_.Add(entry.hash());
   return place ? BufferedChange::Origin::kEarlier : BufferedChange::Origin::kFiles;
 }
 
@@ -81,12 +90,17 @@ void WriteBuffer::Add(BufferedChange change, bool is_new) {
   const size_t listed = active_->new_keys.size();
   if (is_new) active_->new_keys.insert(active_->new_keys.end(), change.now);
   change.has_listed_key = active_->new_keys.size() > listed;
+  const bool is_first = change.has_listed_key && change.origin == BufferedChange::Origin::kFiles;
+  const bool is_forgotten =
+      kMutantRangeShowsFirstVersion && change.origin == BufferedChange::Origin::kActive;
+  if (!is_first && !is_forgotten) changed_.Add(entry.hash());
   active_->changes.push_back(std::move(change));
 }
 
 void WriteBuffer::TakeOver(VersionPtr version) {
   KeyTable::Entry entry(table_, version->key);
   SetNewest(entry, version);
+  changed_.Add(entry.hash());
   const std::lock_guard lock(mutex_);
   active_->new_keys.insert(std::move(version));
 }
@@ -229,16 +243,19 @@ Revision WriteBuffer::ListChanges(Revision from, size_t limit,
 }
 
 void WriteBuffer::ListNewKeys(const KeyRange& range, size_t limit,
-                              std::vector<BufferedRecord>* out) const {
-  const std::lock_guard lock(mutex_);
-  for (const Generation* generation : {active_.get(), frozen_.get()}) {
-    if (generation == nullptr || (kMutantRangeSkipsFrozen && generation == frozen_.get())) continue;
-    auto version = generation->new_keys.lower_bound(range.begin);
-    for (size_t i = 0; i < limit && version != generation->new_keys.end(); ++i, ++version) {
-      if (!range.Contains((*version)->key)) break;
-      out->push_back({.key = std::string((*version)->key)});
-    }
-  }
+                              std::vector<VersionPtr>* out) const {
+  out->clear();
+  std::unique_lock lock(mutex_);
+  AppendNewKeys(*active_, range, limit, out);
+  const size_t of_active = out->size();
+  if (frozen_ != nullptr && !kMutantRangeSkipsFrozen) AppendNewKeys(*frozen_, range, limit, out);
+  lock.unlock();
+  if (of_active == 0 || of_active == out->size()) return;
+  const auto older = out->begin() + static_cast<ptrdiff_t>(of_active);
+  std::inplace_merge(out->begin(), older, out->end(), Generation::ByKey());
+  const auto end = std::unique(out->begin(), out->end(),
+                               [](const auto& a, const auto& b) { return a->key == b->key; });
+  out->resize(std::min<size_t>(end - out->begin(), limit));
 }
 
 }  // namespace keelson::storage

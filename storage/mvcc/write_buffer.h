@@ -109,9 +109,10 @@ class WriteBuffer {
   // Grows before anything leaves the buffer. What was read from the files at an older count may
   // be outdated, even if the buffer knows nothing newer.
   uint64_t flushes() const { return flushes_.load(); }
-  // If this is false, the files have all changes of the key that were committed before the call.
-  bool MayBeUnflushed(std::string_view key) const {
-    return changed_.MayHave(static_cast<uint32_t>(table_.Hash(key)));
+  // If this is false, each change of the key that was committed before the call is in the files,
+  // or is the one that ListNewKeys shows.
+  bool MayHaveChanged(std::string_view key) const {
+    return !changed_.empty() && changed_.MayHave(static_cast<uint32_t>(table_.Hash(key)));
   }
   // Returns nothing if only the files can tell, and null if the key has no record at `bound`. The
   // version is above `bound` if the rest of the way back is in the files.
@@ -122,8 +123,8 @@ class WriteBuffer {
   // Returns the oldest revision in memory; the files have all before it. Unless `from` is one of
   // those, appends up to `limit` changes from there on.
   Revision ListChanges(Revision from, size_t limit, std::vector<BufferedChange>* out) const;
-  // Appends the first `limit` new keys of `range` of each generation.
-  void ListNewKeys(const KeyRange& range, size_t limit, std::vector<BufferedRecord>* out) const;
+  // Sets `out` to the first `limit` new keys of `range`, each with a version that has created it.
+  void ListNewKeys(const KeyRange& range, size_t limit, std::vector<VersionPtr>* out) const;
 
  private:
   struct FlushedLayer {

@@ -22,7 +22,6 @@ AccountPtr SimBudget::Open() { return accounts_.emplace_back(budget_.Open("simul
 AccountPtr SimBudget::ChooseConnection() {
   AccountPtr& account = shared_[dice_.Below(shared_.size())];
   if (dice_.OneIn(300)) {
-    // That turn follows the start of each earlier call.
     loop_.TurnAt(
         loop_.Now(), [this, old = std::exchange(account, Open())] { Break(old); },
         SimLoop::Source::kClients);
@@ -47,8 +46,13 @@ void SimBudget::Break(const AccountPtr& account) {
 
 void SimBudget::Start(const server::Method& method, const std::shared_ptr<server::FakeCall>& call,
                       const std::string& request, std::function<void()> on_broken) {
-  calls_.push_back({call, std::move(on_broken)});
   server::Account& account = *call->context().account;
+  // Calls that arrive together start in one turn, which may follow the break of their connection.
+  if (account.closed()) {
+    call->End();
+    return on_broken();
+  }
+  calls_.push_back({call, std::move(on_broken)});
   ChargeRequest(account);
   const size_t queued = account.memory().of(MemoryUse::kQueued);
   const size_t writes = account.open_writes;

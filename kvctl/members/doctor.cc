@@ -71,25 +71,28 @@ class Doctor {
   // Whether nothing was found since `before`.
   bool Clean(size_t before) const { return findings_.size() == before; }
 
+  std::string AdviceToReach(const MemberFacts& one) const {
+    if (one.endpoint.empty())
+      return "Start the member with the settings that `kvctl member add` printed, or remove it.";
+    // The kernel takes connections for a process that does nothing.
+    if (absl::StrContains(one.error, "SETTINGS") ||
+        absl::StrContains(one.error, "Deadline Exceeded")) {
+      return "The member hangs, or the network drops its packets. Check its machine, its process, "
+             "and its free memory and disk.";
+    }
+    const std::string check = "Check that the member runs, and that its client port is reachable.";
+    if (RespondingVoters() <= Voters() / 2) return check;
+    return absl::StrCat(check,
+                        " A new member opens that port only after it has received the store.",
+                        " If its disk is lost, run `kvctl member replace ", one.name(),
+                        "`, or `kvctl node add` if `kvctl init` has set up the cluster.");
+  }
+
   void Reach() {
     const size_t before = findings_.size();
     for (const MemberFacts& one : members_) {
       if (one.status) continue;
-      // The kernel takes connections for a process that does nothing.
-      const bool hangs = absl::StrContains(one.error, "SETTINGS") ||
-                         absl::StrContains(one.error, "Deadline Exceeded");
-      Add(Level::kFailure, "reach", one.name(), one.error,
-          one.endpoint.empty()
-              ? "Start the member with the settings that `kvctl member add` printed, or remove it."
-          : hangs ? "The member hangs, or the network drops its packets. Check its machine, its "
-                    "process, and its free memory and disk."
-                  : "Check that the member runs, and that its client port is reachable. A new "
-                    "member opens that port "
-                    "only after it has received the store. If its disk is lost, run "
-                    "`kvctl member replace " +
-                        one.name() +
-                        "`, or `kvctl node add` if `kvctl init` has set up the "
-                        "cluster. Both need a quorum.");
+      Add(Level::kFailure, "reach", one.name(), one.error, AdviceToReach(one));
     }
     if (Clean(before))
       Fine("reach", absl::StrCat(members_.size(), " of ", members_.size(), " members respond"));
@@ -99,14 +102,15 @@ class Doctor {
     return !one.member.is_learner && !(one.status && one.status->is_learner);
   }
 
+  size_t Voters() const { return std::ranges::count_if(members_, Votes); }
+  size_t RespondingVoters() const {
+    return std::ranges::count_if(members_,
+                                 [](const MemberFacts& one) { return Votes(one) && one.status; });
+  }
+
   void Quorum() {
-    size_t voters = 0;
-    size_t alive = 0;
-    for (const MemberFacts& one : members_) {
-      if (!Votes(one)) continue;
-      ++voters;
-      if (one.status) ++alive;
-    }
+    const size_t voters = Voters();
+    const size_t alive = RespondingVoters();
     const size_t majority = voters / 2 + 1;
     const std::string evidence =
         absl::StrCat(alive, " of ", voters, " voters respond; a quorum needs ", majority);

@@ -199,6 +199,13 @@ TEST_F(AuthorityServiceTest, WhoIsRevokedIsRefusedByAllAndComesBackByATokenOnly)
   EXPECT_TRUE(Join(0, "h1", NewPrivateKey()).ok());
 }
 
+TEST_F(AuthorityServiceTest, ARevokedHostIsToldToJoinAgainAndNotToLogIn) {
+  const CallerCertificate host = Shown(*Join(0, "h1", key_));
+  ASSERT_EQ(Revoke("h1"), absl::OkStatus());
+  ASSERT_THAT(AdmittedBy(host), ElementsAre(false, false, false));
+  EXPECT_THAT(members_[0]->service.Admit(&host, Right::kUser).ToString(), HasSubstr("join again"));
+}
+
 TEST_F(AuthorityServiceTest, ARenewalNamesAHostsRevocationMonthsLaterButNotForAnUnknownKey) {
   ASSERT_TRUE(Join(0, "h1", key_).ok());
   ASSERT_TRUE(Join(0, "h2", NewPrivateKey()).ok());

@@ -82,6 +82,15 @@ TEST(DoctorTest, OneThatTakesConnectionsAndIsSilentIsNotAskedWhetherItRuns) {
   }
 }
 
+TEST(DoctorTest, AReplacementIsAdvisedOnlyWhileAQuorumCanCommitIt) {
+  std::vector<MemberFacts> members = Three();
+  Down(members[1]);
+  EXPECT_NE(Of(Diagnose(members, {}), "reach").advice.find("member replace m2"), std::string::npos);
+  Down(members[2]);
+  for (const Finding& finding : Diagnose(members, {}))
+    EXPECT_EQ(finding.advice.find("member replace"), std::string::npos) << finding.advice;
+}
+
 TEST(DoctorTest, OneThatHasNeverStartedIsNamedByItsId) {
   std::vector<MemberFacts> members = Three();
   members.push_back({.member = {.id = 0x8e9e05c52164694d}, .error = "it has never started"});

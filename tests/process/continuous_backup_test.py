@@ -447,6 +447,23 @@ def a_restore_does_not_hold_the_values_of_a_large_delete_in_memory(members, _mod
         assert peak < 150_000, (at, peak)
 
 
+def a_restore_replays_a_delete_that_spills_many_small_values(members, _model, directory):
+    directory = directory.with_name("spilled")
+    single, url, follower = follow_a_single_member(members, directory)
+    for group in range(120):
+        call(url, "kv/txn", success=[{"request_put": {"key": encode(f"small/{group}/{number}"), "value": encode("x" * 1500)}}
+                                     for number in range(100)])
+    deleted = call(url, "kv/deleterange", key=encode("small/1"), range_end=encode("small0"))["header"]["revision"]
+    call(url, "kv/put", key=encode("small/5/5"), value=encode("after the delete"))
+    follower.wait_until_stored("after the delete")
+    follower.stop()
+    for at, revision in ((deleted, int(deleted)), ("latest", int(deleted) + 1)):
+        found = restore(directory, at, members.root)
+        assert not isinstance(found, str), found
+        assert found["keys"] == read_keys(url, revision)[1], at
+    single.kill(0)
+
+
 def main():
     print(f"KEELSON_SEED={SEED}", flush=True)
     with tempfile.TemporaryDirectory() as root, contextlib.ExitStack() as stack:
@@ -474,6 +491,7 @@ def main():
                          a_revision_inside_an_entry_with_several_writes_is_restored,
                          a_restore_frees_the_history_that_the_cluster_has_compacted,
                          a_restore_does_not_hold_the_values_of_a_large_delete_in_memory,
+                         a_restore_replays_a_delete_that_spills_many_small_values,
                          a_wiped_cluster_with_the_same_id_begins_a_new_backup_and_removes_none):
             scenario(members, model, directory)
             print("ok:", scenario.__name__.replace("_", " "), flush=True)

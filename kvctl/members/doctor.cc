@@ -80,7 +80,7 @@ class Doctor {
       return "The member hangs, or the network drops its packets. Check its machine, its process, "
              "and its free memory and disk.";
     }
-    const std::string check = "Check that the member runs, and that its client port is reachable.";
+    std::string check = "Check that the member runs, and that its client port is reachable.";
     if (RespondingVoters() <= Voters() / 2) return check;
     return absl::StrCat(check,
                         " A new member opens that port only after it has received the store.",

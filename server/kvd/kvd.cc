@@ -107,6 +107,8 @@ class Kvd::Impl {
     auto options = NodeOptionsOf(flags_);
     if (!options.ok()) return options.status();
     KEELSON_TRY(SetCacheSizes(static_cast<uint64_t>(flags_.cache_bytes), MemoryLimit(), *options));
+    logger_.Info(kKvdCaller, "chose the size of the caches",
+                 {{"cache-bytes", options->block_cache_bytes + options->recent_bytes}});
     options->entry_version = entry_version_;
     options->build_version = build_.version;
     if (auto status = JoinIfFresh(&*options); !status.ok()) return status;

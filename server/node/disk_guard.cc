@@ -100,9 +100,12 @@ void DiskGuard::Seen(const Sight& sight) {
       env_.logger->Error(kNodeCaller,
                          "the disk is full: writes that grow the data are refused until there is "
                          "free space; deletes, compactions and reads continue",
-                         {{"dir", env_.dir}, {"free-bytes", free_}});
+                         {{"dir", env_.dir},
+                          {"free-bytes", free_},
+                          {"released-reserve-bytes", limits_.reserve_bytes}});
     } else {
-      env_.logger->Info(kNodeCaller, "the disk has free space again", {{"free-bytes", free_}});
+      env_.logger->Info(kNodeCaller, "the disk has free space again",
+                        {{"free-bytes", free_}, {"reserve-bytes", limits_.reserve_bytes}});
     }
     env_.on_change(full_);
   }

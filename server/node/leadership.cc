@@ -82,6 +82,8 @@ void Leadership::CheckForStall() {
                 .leader_commit = parts_.freshness.leader_commit(),
                 .quorum_heard = parts_.freshness.QuorumHeard(),
                 .store_blocked = parts_.space.StoreIsBehind(),
+                .lacks_room = parts_.guard.full() ||
+                              parts_.snapshot_receiver.lacks_room(context_.loop->Now()),
                 .overdue_entry = leader_reports ? parts_.busy.OverdueEntry() : raft::Index(),
                 .quorum_is_busy = parts_.busy.HoldsUpQuorum(view),
                 .unanswered_probe_ticks = parts_.forward_probe.unanswered_ticks()});

@@ -15,6 +15,7 @@
 #include "server/node/lease_desk.h"
 #include "server/node/machine.h"
 #include "server/node/node_context.h"
+#include "server/node/snapshot_receiver.h"
 #include "server/node/snapshot_sender.h"
 #include "server/node/space_policy.h"
 #include "server/node/stall_detector.h"
@@ -35,6 +36,7 @@ class Leadership {
     LeaseDesk& leases;
     WatchHub& watches;
     SnapshotSender& snapshot_sender;
+    const SnapshotReceiver& snapshot_receiver;
     StoreFeed& feed;
     SpacePolicy& space;
     StoreHealth& health;

@@ -132,9 +132,10 @@ void Node::Impl::MakeControllers(const Recovered& recovered) {
                                   observers, *feed});
   verifier.emplace(context, FileVerifier::Parts{machine, *health});
   checkpoints.emplace(context, CheckpointMaker::Parts{*core, machine, *keeper, *health});
-  leadership.emplace(context, Leadership::Parts{*guard, *core, machine, *freshness, *leases,
-                                                *watches, *snapshot_sender, *feed, *space, *health,
-                                                *reads, observers, *busy, *forward_probe});
+  leadership.emplace(context,
+                     Leadership::Parts{*guard, *core, machine, *freshness, *leases, *watches,
+                                       *snapshot_sender, *snapshot_receiver, *feed, *space, *health,
+                                       *reads, observers, *busy, *forward_probe});
   applier.emplace(
       context,
       ApplyLoop::Parts{*core, machine, *keeper, *proposals, *lease_table, *leases, *membership,

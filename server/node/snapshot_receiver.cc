@@ -32,6 +32,7 @@ void SnapshotReceiver::Refuse(const absl::Status& why) {
   Ack(SnapshotChunkAck::State::kRefused, std::string(ToStd(why.message())));
   Drop();
   if (!absl::IsResourceExhausted(why)) return;
+  found_no_room_ = true;
   // What was staged must not keep a full disk full. The next transfer begins anew.
   job_out_ = true;
   RunBeside(
@@ -52,6 +53,7 @@ void SnapshotReceiver::Drop() {
 
 void SnapshotReceiver::Tick(Instant now) {
   constexpr Duration kLogEvery = std::chrono::seconds(5);
+  if (std::exchange(found_no_room_, false)) lacks_room_until_ = now + std::chrono::seconds(30);
   if (receiver_ == nullptr) logged_at_ = now;
   if (now - logged_at_ < kLogEvery || acked_bytes_ == logged_bytes_) return;
   logged_at_ = now;

@@ -55,6 +55,8 @@ class SnapshotReceiver {
   uint64_t total_bytes() const {
     return receiver_ == nullptr ? 0 : receiver_->manifest().total_bytes();
   }
+  // A snapshot was refused a short time ago, because it did not fit on the disk.
+  bool lacks_room(Instant now) const { return now < lacks_room_until_; }
 
  private:
   using ReceiverPtr = std::shared_ptr<storage::SnapshotReceiver>;
@@ -82,6 +84,8 @@ class SnapshotReceiver {
   uint64_t acked_bytes_ = 0;
   uint64_t logged_bytes_ = 0;
   Instant logged_at_;
+  bool found_no_room_ = false;  // since the last tick
+  Instant lacks_room_until_{INT64_MIN};
   raft::Message offer_;
   bool offered_ = false;
   bool repair_ = false;  // of this stream

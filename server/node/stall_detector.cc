@@ -27,6 +27,7 @@ void StallDetector::TickLog(const Sample& sample) {
   const raft::Index reached = std::min(core.hard.commit, core.durable);
   if (std::exchange(log_.reached, reached) != reached) log_.idle_ticks = 0;
   log_.waits_for_disk = core.durable < core.last.index;
+  log_.lacks_room = sample.lacks_room;
 
   if (reached >= log_.target) {
     // An old target does not prove that the member has caught up.
@@ -80,6 +81,10 @@ std::optional<std::string_view> StallDetector::cause() const {
     return "the store cannot be written; check the disk";
   if (overdue_ticks_ >= kSlowFactor * timeout_)
     return "a large change takes much longer than on the leader; check the disk";
+  if (log_.stalled && log_.lacks_room) {
+    return "the disk has no room for the leader's entries or its snapshot; free or add disk space, "
+           "or run `kvctl member replace`";
+  }
   if (log_.stalled) {
     return log_.waits_for_disk
                ? "the log is not written in time; check the disk"

@@ -18,6 +18,7 @@ class StallDetector {
     raft::Index leader_commit;             // see Freshness
     std::optional<uint64_t> quorum_heard;  // see Freshness
     bool store_blocked = false;            // Apply waits for a flush.
+    bool lacks_room = false;               // for the log, or for a snapshot
     raft::Index overdue_entry{};           // see BusyMembers
     bool quorum_is_busy = false;           // see BusyMembers
     int64_t unanswered_probe_ticks = 0;    // see ForwardProbe
@@ -57,6 +58,7 @@ class StallDetector {
     int64_t behind_ticks = 0;
     bool stalled = false;
     bool waits_for_disk = false;
+    bool lacks_room = false;
   } log_;
 
   struct {

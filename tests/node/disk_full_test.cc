@@ -299,6 +299,21 @@ TEST_F(DiskFullTest, AFullFollowerEndsTheWatchesThatRequireALeaderOnceItFallsBeh
   EXPECT_EQ(strict.status(), server::errors::NoLeader());
 }
 
+TEST_F(DiskFullTest, AFollowerWithoutRoomForASnapshotBlamesItsDiskAndNotTheNetwork) {
+  Start(3);
+  NodeCluster& cluster = *cluster_;
+  const size_t small = (leader_ + 1) % 3;
+  cluster.member(small).Crash();
+  for (int i = 0; i < 300; ++i) MustPut(leader_, absl::StrCat("k/", i), std::string(3000, 'v'));
+  Fill(cluster.member(small), /*left=*/4 << 20);
+  ASSERT_EQ(cluster.member(small).Start(), absl::OkStatus());
+  ASSERT_TRUE(cluster.RunUntil(
+      [&] { return cluster.member(small).up() && cluster.node(small).StallCause(); }, seconds(20)));
+  EXPECT_THAT(std::string(*cluster.node(small).StallCause()), ::testing::HasSubstr("no room"));
+  Empty(cluster.member(small));
+  EXPECT_TRUE(cluster.RunUntil([&] { return !cluster.node(small).StallCause(); }, seconds(30)));
+}
+
 TEST_F(DiskFullTest, ALeaderWithAFullDiskHandsOver) {
   Start(3);
   NodeCluster& cluster = *cluster_;

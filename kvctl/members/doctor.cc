@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "cluster/status/problem.h"
 #include "kvctl/members/doctor_protocols.h"
 #include "kvctl/members/doctor_repairs.h"
@@ -243,6 +244,16 @@ class Doctor {
         "Finish the upgrade. Until then, the cluster has only the features of the oldest version.");
   }
 
+  static std::string WhyReadsFail(const MemberFacts& one) {
+    if (absl::StrContains(one.health.error, "corrupt cluster"))
+      return "The member is out of service because its data is damaged. Its log has the details.";
+    for (absl::string_view error : one.status->errors) {
+      if (absl::ConsumePrefix(&error, "keelson: the member is stalled: "))
+        return absl::StrCat("The member is stalled: ", error, ".");
+    }
+    return "The member cannot reach a leader that has a quorum.";
+  }
+
   void Reads() {
     const size_t before = findings_.size();
     absl::Duration slowest;
@@ -251,10 +262,7 @@ class Doctor {
       slowest = std::max(slowest, one.health.took);
       if (!one.health.healthy) {
         Add(Level::kFailure, "read", one.name(), "a linearizable read fails: " + one.health.error,
-            absl::StrContains(one.health.error, "corrupt cluster")
-                ? "The member is out of service because its data is damaged. Its log has the "
-                  "details."
-                : "The member cannot reach a leader that has a quorum.");
+            WhyReadsFail(one));
       } else if (one.health.took > kSlowRead) {
         Add(Level::kWarning, "read", one.name(),
             "a linearizable read took " + HumanDuration(one.health.took),

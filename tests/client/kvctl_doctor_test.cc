@@ -91,6 +91,14 @@ TEST(DoctorTest, AReplacementIsAdvisedOnlyWhileAQuorumCanCommitIt) {
     EXPECT_EQ(finding.advice.find("member replace"), std::string::npos) << finding.advice;
 }
 
+TEST(DoctorTest, TheFailedReadOfAStalledMemberHasTheCauseThatTheMemberNames) {
+  std::vector<MemberFacts> members = Three();
+  members[1].health.healthy = false;
+  members[1].status->errors = {"keelson: the member is stalled: the disk has no room"};
+  EXPECT_EQ(Of(Diagnose(members, {}), "read").advice,
+            "The member is stalled: the disk has no room.");
+}
+
 TEST(DoctorTest, OneThatHasNeverStartedIsNamedByItsId) {
   std::vector<MemberFacts> members = Three();
   members.push_back({.member = {.id = 0x8e9e05c52164694d}, .error = "it has never started"});

@@ -69,6 +69,11 @@ class ReportTest(unittest.TestCase):
         verdict = report.verdicts(summary)[0]
         self.assertIsNone(verdict["met"])
 
+    def test_a_peer_with_errors_leaves_the_target_unmeasured(self):
+        summary = report.summarize(
+            {"locks/50": {"subject": [{"ops_per_s": 3000}], "baseline": [{"ops_per_s": 9, "errors": 500}]}})
+        self.assertIsNone(report.verdicts(summary)[0]["met"])
+
     def test_verdicts_compare_in_the_right_direction(self):
         summary = report.summarize({
             "put/10x100": {"subject": [{"ops_per_s": 61}], "baseline": [{"ops_per_s": 10}]},

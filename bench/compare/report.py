@@ -93,6 +93,8 @@ def verdicts(summary):
         if entry is None:
             continue
         value = entry.get("subject" if of == "value" else of, {}).get(metric)
+        if of == "ratio" and entry["baseline"].get("errors"):
+            value = None  # The rate of a peer whose clients fail is no measure.
         met = None if value is None else COMPARE[rule](value, bound)
         found.append({"what": words, "of": of, "rule": rule, "bound": bound, "value": value,
                       "met": met})

@@ -34,7 +34,8 @@ def summarize(results):
     for cell, sides in results.items():
         entry = {side: medians(sides.get(side, [])) for side in ("baseline", "subject")}
         subject, baseline = entry["subject"], entry["baseline"]
-        entry["ratio"] = {
+        # The rate of a server whose clients fail is no measure.
+        entry["ratio"] = {} if subject.get("errors") or baseline.get("errors") else {
             name: subject[name] / baseline[name]
             for name in subject if baseline.get(name) and name in baseline}
         entry["spread"] = {
@@ -93,8 +94,6 @@ def verdicts(summary):
         if entry is None:
             continue
         value = entry.get("subject" if of == "value" else of, {}).get(metric)
-        if of == "ratio" and entry["baseline"].get("errors"):
-            value = None  # The rate of a peer whose clients fail is no measure.
         met = None if value is None else COMPARE[rule](value, bound)
         found.append({"what": words, "of": of, "rule": rule, "bound": bound, "value": value,
                       "met": met})

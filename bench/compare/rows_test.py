@@ -46,6 +46,11 @@ class RowsTest(unittest.TestCase):
         text = summary_page.table(results, cells.Settings(keys=5000), summary_page.SERVERS, with_goals=True)
         self.assertIn("| put 10 x 100, 5,000 keys | 30 | 10 | - | - | 3.00 | - | 5.0 |", text)
 
+    def test_the_table_has_no_ratio_for_a_peer_whose_clients_failed(self):
+        results = {"locks/50": {"subject": [{"ops_per_s": 3000}], "baseline": [{"ops_per_s": 9, "errors": 500}]}}
+        text = summary_page.table(results, cells.Settings(), summary_page.SERVERS)
+        self.assertIn("| hand-overs of 50 locks | 3,000 | - | - | - | - | - |", text)
+
 
 class ValgrindTest(unittest.TestCase):
     def test_a_malloc_inside_operator_new_is_not_a_second_allocation(self):

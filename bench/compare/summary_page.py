@@ -50,10 +50,11 @@ COLORS = ("#1565c0", "#9e9e9e", "#ef9a3c")
 
 
 def measured_rows(results: Results, settings: Any) -> Iterator[tuple[str, str, str, dict[str, float]]]:
-    """Yields the cell, the metric, the label, and the median of each side that has one."""
+    """Yields the cell, the metric, the label, and the median of each side whose clients have not failed."""
     keys = {name: (row.dataset.flags | row.flags)["keys"] for name, row in rows.table(settings).items()}
     for cell, metric, words in ROWS:
-        found = {side: value for side, rounds in results.get(cell, {}).items() if (value := medians(rounds).get(metric))}
+        sides = {side: medians(rounds) for side, rounds in results.get(cell, {}).items()}
+        found = {side: figures[metric] for side, figures in sides.items() if figures.get(metric) and not figures.get("errors")}
         if found:
             yield cell, metric, words.format(keys=f"{keys.get(cell, settings.big_keys):,} keys"), found
 

@@ -118,7 +118,7 @@ absl::StatusOr<int> EstimateDeadPercent(const RocksDb& db, const rocksdb::SstFil
 
 absl::StatusOr<uint64_t> CountLiveBytes(const RocksDb& db, const rocksdb::SstFileMetaData& file,
                                         int64_t bound) {
-  rocksdb::ReadOptions read;
+  rocksdb::ReadOptions read = NewReadOptions();
   read.fill_cache = false;
   const std::unique_ptr<rocksdb::Iterator> it(db.db().NewIterator(read, db.family(kUndo)));
   uint64_t needed = 0;

@@ -67,7 +67,7 @@ void MergedScan::Open(uint64_t max_hidden) {
   opened_at_ = reader_.buffer_->flushes();
   below_ = family_ == kLatest ? RecordLayer::Below{nullptr, reader_.layer_->flushed()}
                               : reader_.layer_->below();
-  rocksdb::ReadOptions read;
+  rocksdb::ReadOptions read = NewReadOptions();
   read.snapshot = below_.files.get();
   read.fill_cache = !is_bulk_;
   read.max_skippable_internal_keys = max_hidden;

@@ -56,8 +56,8 @@ size_t RecordReader::Fetch(std::span<const std::string_view> keys) const {
     if (missing.empty()) break;
     std::vector<rocksdb::PinnableSlice> records(missing.size());
     std::vector<rocksdb::Status> statuses(missing.size());
-    db().db().MultiGet({}, db().family(kLatest), missing.size(), missing.data(), records.data(),
-                       statuses.data());
+    db().db().MultiGet(NewReadOptions(), db().family(kLatest), missing.size(), missing.data(),
+                       records.data(), statuses.data());
     for (size_t i = 0; i < missing.size(); ++i) {
       const std::string_view key = ToView(missing[i]);
       if (statuses[i].IsNotFound()) buffer_->Remember(key, nullptr, flushes);
@@ -134,7 +134,7 @@ absl::StatusOr<bool> RecordReader::VisitStored(Revision* next, Revision end,
                                                HistoryVisitor visit) const {
   const std::string end_key = UndoKey(end);
   const rocksdb::Slice upper_bound = end_key;
-  rocksdb::ReadOptions read;
+  rocksdb::ReadOptions read = NewReadOptions();
   read.iterate_upper_bound = &upper_bound;
   read.fill_cache = false;
   const std::unique_ptr<rocksdb::Iterator> it(db().db().NewIterator(read, db().family(kUndo)));

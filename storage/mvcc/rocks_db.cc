@@ -139,7 +139,7 @@ std::vector<rocksdb::ColumnFamilyHandle*> RocksDb::families() const {
 
 absl::StatusOr<std::optional<std::string>> RocksDb::Get(Family family, std::string_view key,
                                                         const rocksdb::Snapshot* snapshot) const {
-  rocksdb::ReadOptions read;
+  rocksdb::ReadOptions read = NewReadOptions();
   read.snapshot = snapshot;
   std::string value;
   const rocksdb::Status status = db_->Get(read, families_[family], ToSlice(key), &value);

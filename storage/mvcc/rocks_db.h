@@ -38,6 +38,15 @@ using SnapshotPtr = std::shared_ptr<const rocksdb::Snapshot>;
 inline std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 inline rocksdb::Slice ToSlice(std::string_view text) { return {text.data(), text.size()}; }
 
+// Every read begins with these options. The store writes no range deletions. An iterator of
+// RocksDB 7.8 that looks for them ignores an error in the first block of the next file, and skips
+// the rest of that level.
+inline rocksdb::ReadOptions NewReadOptions() {
+  rocksdb::ReadOptions options = {};
+  options.ignore_range_deletions = true;
+  return options;
+}
+
 class RocksDb : public std::enable_shared_from_this<RocksDb> {
  public:
   static absl::StatusOr<std::shared_ptr<RocksDb>> Open(const MvccOptions& options, bool read_only);

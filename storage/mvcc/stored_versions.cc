@@ -19,7 +19,8 @@ absl::Status StoredVersions::Damaged(const char* what, Revision at, std::string_
 
 absl::StatusOr<VersionPtr> StoredVersions::ReadLatest(std::string_view key) const {
   rocksdb::PinnableSlice record;
-  const rocksdb::Status status = db_.db().Get({}, db_.family(kLatest), ToSlice(key), &record);
+  const rocksdb::Status status =
+      db_.db().Get(NewReadOptions(), db_.family(kLatest), ToSlice(key), &record);
   if (status.IsNotFound()) return VersionPtr();
   KEELSON_TRY(db_.CheckRead(status, "read latest"));
   if (VersionPtr newest = DecodeVersion(ToView(record), key)) return newest;
@@ -31,7 +32,7 @@ absl::StatusOr<VersionPtr> StoredVersions::ReadUndo(Revision superseded_by,
                                                     std::string_view key) const {
   rocksdb::PinnableSlice record;
   const rocksdb::Status status =
-      db_.db().Get({}, db_.family(kUndo), UndoKey(superseded_by), &record);
+      db_.db().Get(NewReadOptions(), db_.family(kUndo), UndoKey(superseded_by), &record);
   if (status.IsNotFound()) return Damaged("history", superseded_by, key, "is missing");
   KEELSON_TRY(db_.CheckRead(status, "read undo"));
   UndoHead head;
@@ -44,8 +45,8 @@ absl::StatusOr<VersionPtr> StoredVersions::ReadUndo(Revision superseded_by,
 
 absl::StatusOr<VersionPtr> StoredVersions::ReadValue(const Version& version) const {
   rocksdb::PinnableSlice value;
-  const rocksdb::Status status =
-      db_.db().Get({}, db_.family(kUndo), ValueKey(version.mod(), version.key), &value);
+  const rocksdb::Status status = db_.db().Get(NewReadOptions(), db_.family(kUndo),
+                                              ValueKey(version.mod(), version.key), &value);
   if (status.IsNotFound()) return Damaged("the value", version.mod(), version.key, "is missing");
   KEELSON_TRY(db_.CheckRead(status, "read value"));
   if (VersionPtr whole = AddValue(version, ToView(value))) return whole;

@@ -23,7 +23,7 @@ rocksdb::Status OpenAnew(rocksdb::Env& env, const std::string& path,
 // An ingestion looks up the first key of each file while it holds RocksDB's mutex. The loop needs
 // that mutex, so the blocks must be in memory by then.
 void WarmUp(const RocksDb& db, Family family, std::string_view key) {
-  rocksdb::ReadOptions read;
+  rocksdb::ReadOptions read = NewReadOptions();
   read.max_skippable_internal_keys = 1;
   const std::unique_ptr<rocksdb::Iterator> it(db.db().NewIterator(read, db.family(family)));
   it->Seek(ToSlice(key));

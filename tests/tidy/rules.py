@@ -138,6 +138,7 @@ BANNED_EVERYWHERE = {
     r"\bassert\(": "KEELSON_CHECK stays on in release",
     r"(?<![\w.>])(?:std::)?exit\(": "return an absl::Status",
     r"\bthrow\b": "return an absl::Status",
+    r"\brocksdb::ReadOptions( \w+;|\(\))|\bNewIterator\(\{\}": "begin with NewReadOptions(), or a scan can skip a damaged file",
 }
 # GCC 12 destroys some temporaries of the awaited expression twice.
 BANNED_IN_CLUSTER = {r"\bco_await (?!std::move\()": "await a future that has a name"}

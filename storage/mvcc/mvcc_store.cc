@@ -240,6 +240,7 @@ absl::StatusOr<std::unique_ptr<BackgroundJob>> StoreImpl::StartFlush() {
   KEELSON_TRY(db().CheckCommit());
   core_.CompleteGeneration();
   core_.buffer->Freeze();
+  core_.view = nullptr;  // An idle store would keep the snapshot of before this flush.
   SetPace(unflushed_bytes());
   core_.NoteFlush();
   return MakeFlushJob(core_.buffer, db().retention().BoundOfFlush(compact_revision()));

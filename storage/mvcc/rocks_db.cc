@@ -151,6 +151,12 @@ absl::StatusOr<std::optional<std::string>> RocksDb::Get(Family family, std::stri
 // RocksDB aborts where a running compaction is in the way. A file that is gone meanwhile went
 // through the filter already.
 void RocksDb::CompactFiles(Family family, const std::vector<std::string>& files, int to_level) {
+  // A view from before the first flush holds a snapshot with the sequence number 0. Before 9.10,
+  // RocksDB then drops every record with that number, which all history and large values have.
+  uint64_t oldest_snapshot = 0;
+  db_->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &oldest_snapshot);
+  if (family == kUndo && oldest_snapshot == 0) return retention_->NoteLeftOver();
+
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kLZ4Compression;
   options.output_file_size_limit = options_.file_bytes;

@@ -95,6 +95,21 @@ TEST_F(LargeValuesTest, AViewKeepsTheValuesOfDeletedKeysUntilItEnds) {
   EXPECT_LT(values_on_disk(), 5);
 }
 
+TEST_F(LargeValuesTest, AViewFromBeforeTheFirstFlushDoesNotCostTheLiveValues) {
+  for (int round = 0; round < 20; ++round) store_.Put("key", ValueOf(0, round));
+  ReadViewPtr before_compaction = store_->View();
+  store_.Compact(store_.Put("small", "value"));
+  ReadViewPtr before_flush = store_->View();
+  ASSERT_EQ(store_.Flush(), absl::OkStatus());
+  before_compaction = nullptr;
+  store_.Settle();
+  before_flush = nullptr;
+  store_.Settle();
+  EXPECT_LT(values_on_disk(), 5);
+  store_.PowerLoss();
+  EXPECT_TRUE(store_.Value("key") == ValueOf(0, 19));
+}
+
 TEST_F(LargeValuesTest, AFewDeadValuesAreFreedOnlyWhenTheDiskIsFullAndTheRewriteFits) {
   Write(0);
   Write(1, 2);

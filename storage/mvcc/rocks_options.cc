@@ -7,13 +7,13 @@
 #include "rocksdb/cache.h"
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/listener.h"
-#include "rocksdb/rate_limiter.h"
 #include "rocksdb/sst_partitioner.h"
 #include "rocksdb/table.h"
 #include "rocksdb/version.h"
 #include "storage/mvcc/large_values.h"
 #include "storage/mvcc/rocks_db.h"
 #include "storage/mvcc/rocks_fs.h"
+#include "storage/mvcc/write_limiter.h"
 
 namespace keelson::storage {
 namespace {
@@ -120,10 +120,8 @@ rocksdb::DBOptions RocksDb::DatabaseOptions() {
     // Otherwise the loop deletes obsolete files whenever its iterator is their last user.
     db.avoid_unnecessary_blocking_io = true;
     if (options_.background_bytes_per_second != 0) {
-      // With RocksDB's 100 ms, a log's sync would wait behind a burst of 12 MB.
-      constexpr int64_t kRefillMicros = 10'000;
-      db.rate_limiter.reset(rocksdb::NewGenericRateLimiter(
-          static_cast<int64_t>(options_.background_bytes_per_second), kRefillMicros));
+      db.rate_limiter = MakeWriteLimiter(static_cast<int64_t>(options_.background_bytes_per_second),
+                                         env_->GetSystemClock());
     }
   }
   return db;

@@ -5,7 +5,7 @@ keelson_library(keelson_store_harness
 keelson_test(mvcc_test
   SRCS codec_test.cc count_index_test.cc disk_test.cc write_buffer_test.cc random_test.cc
        large_batch_test.cc lease_keys_test.cc key_table_test.cc large_delete_test.cc store_test.cc table_guard_test.cc version_test.cc
-       former_keys_test.cc spill_test.cc flush_test.cc large_values_test.cc damaged_scan_test.cc
+       former_keys_test.cc spill_test.cc flush_test.cc large_values_test.cc damaged_scan_test.cc write_limiter_test.cc
   DEPS keelson_store_harness
   TIMEOUT 300)
 

@@ -15,7 +15,7 @@ absl::Status Callers::Admit(const client::HostCaller& caller) {
   ++count_;
   if (!refused_.contains(caller.key)) return absl::OkStatus();
   return absl::UnauthenticatedError(
-      absl::StrCat(RevocationText(caller.name), "; run `kvctl login` with a new token"));
+      absl::StrCat(RevocationText(caller.name), "; ", RevocationAdvice(caller.role)));
 }
 
 void Callers::Refuse(std::set<std::string> keys) {

@@ -11,4 +11,10 @@ inline std::string RevocationText(const std::string& name) {
   return "the certificate of " + name + " was revoked";
 }
 
+// The next step for the owner of a revoked key with that role.
+inline const char* RevocationAdvice(const std::string& role) {
+  return role == "host" || role == "manager" ? "join again with a new token"
+                                             : "run `kvctl login` with a new token";
+}
+
 }  // namespace keelson

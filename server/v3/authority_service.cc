@@ -132,9 +132,7 @@ absl::Status AuthorityService::Admit(const CallerCertificate* certificate, Right
   if (certificate == nullptr || right == Right::kOpen) return absl::OkStatus();
   if (!state_->loaded()) return errors::Corrupt();
   if (state_->IsRevoked(certificate->key)) {
-    const bool is_host = certificate->role == kHostRole || certificate->role == kManagerRole;
-    return RevokedKeyError(certificate->name, is_host ? "join again with a new token"
-                                                      : "run `kvctl login` with a new token");
+    return RevokedKeyError(certificate->name, RevocationAdvice(certificate->role));
   }
   if (!state_->keys().former.empty() && authority_.Distrusts(certificate->issuers)) {
     return absl::UnauthenticatedError(

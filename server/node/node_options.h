@@ -101,7 +101,7 @@ struct NodeOptions {
   uint64_t spill_bytes = 8 << 20;     // Likewise.
   uint64_t gap_records = 16;          // Likewise.
   uint64_t gap_bytes = 4 << 20;       // Likewise.
-  size_t cold_gets_in_a_turn = 32;    // Further gets that miss the cache are read beside the loop.
+  size_t cold_gets_in_a_turn = 8;     // Further gets that miss the cache are read beside the loop.
   bool manual_background = false;
   bool probe_sync_method = true;
   size_t snapshot_chunk_bytes = 1 << 20;

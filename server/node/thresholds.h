@@ -30,7 +30,7 @@ struct Thresholds {
   // A longer range is read twice: to measure it, and to send it.
   size_t kept_range_bytes = 4 << 20;
   size_t puts_in_an_entry = 32;
-  size_t gets_in_a_batch = 32;  // that are read beside the loop
+  size_t gets_in_a_batch = 16;  // that are read beside the loop
   // Beyond this backlog the loop reads again, which holds the clients back.
   size_t max_gets_on_lane = 2048;
   uint64_t verify_bytes = 8 << 20;  // One job verifies whole files of about this size.

@@ -78,9 +78,7 @@ absl::Status WriteValues(const Generation& generation, int64_t bound, RecordSink
   return absl::OkStatus();
 }
 
-absl::Status WriteGeneration(RocksDb& db, const Generation& generation, int64_t bound) {
-  KEELSON_TRY(db.CheckFlush());
-  TableFiles files(&db, db.options().dir);
+absl::Status WriteGeneration(const Generation& generation, int64_t bound, TableFiles& files) {
   for (const Family family : {kMeta, kLeases, kLeaseKeys}) {
     KEELSON_TRY(files.Write(
         family, [&](RecordSink sink) { return generation.records->ForEach(family, sink); }));
@@ -90,16 +88,25 @@ absl::Status WriteGeneration(RocksDb& db, const Generation& generation, int64_t 
       files.Write(kLatest, [&](RecordSink sink) { return WriteLatest(generation.newest, sink); }));
   KEELSON_TRY(files.Write(
       kUndo, [&](RecordSink sink) { return WriteUndo(generation.changes, bound, sink); }));
-  KEELSON_TRY(
-      files.Write(kUndo, [&](RecordSink sink) { return WriteValues(generation, bound, sink); }));
-  return files.Ingest();
+  return files.Write(
+      kUndo, [&](RecordSink sink) { return WriteValues(generation, bound, sink); },
+      generation.of_values);
 }
 
 }  // namespace
 
 absl::Status FlushFrozen(WriteBuffer& buffer, int64_t bound) {
-  absl::Status status = WriteGeneration(buffer.db(), buffer.frozen(), bound);
-  status.ok() ? buffer.Flushed() : buffer.db().Spend(status);
+  RocksDb& db = buffer.db();
+  TableFiles files(&db, db.options().dir);
+  absl::Status status = db.CheckFlush();
+  if (status.ok()) status = WriteGeneration(buffer.frozen(), bound, files);
+
+  // Until Flushed, the buffer holds a snapshot from before the new files. A compaction that saw it
+  // would keep their sequence numbers, and RocksDB would write its result again to remove them.
+  db.env().DeferCompactions(true);
+  if (status.ok()) status = files.Ingest();
+  status.ok() ? buffer.Flushed() : db.Spend(status);
+  db.env().DeferCompactions(false);
   return status;
 }
 

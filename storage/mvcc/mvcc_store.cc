@@ -19,6 +19,10 @@ namespace {
 // From here on reads pay for files that compactions have not reached.
 constexpr int kManyL0Files = 12;
 
+// On average, a value lives until clients have written the size of the store once more. In a store
+// of so many full files, it outlasts many flushes.
+constexpr uint64_t kFilesOfALargeStore = 4;
+
 // How much faster disk work in the background may be while writers wait for it.
 constexpr uint64_t kHurry = 4;
 // How much slower it is if flushes are so far apart.
@@ -239,8 +243,8 @@ absl::StatusOr<std::unique_ptr<BackgroundJob>> StoreImpl::StartFlush() {
   if (unflushed_bytes() == 0 || core_.handed_over) return std::unique_ptr<BackgroundJob>();
   KEELSON_TRY(db().CheckCommit());
   core_.CompleteGeneration();
-  core_.buffer->Freeze();
-  core_.view = nullptr;  // An idle store would keep the snapshot of before this flush.
+  const bool is_large = core_.state.live_bytes > kFilesOfALargeStore * db().options().file_bytes;
+  core_.buffer->Freeze(is_large ? Longevity::kLong : Longevity::kShort);
   SetPace(unflushed_bytes());
   core_.NoteFlush();
   return MakeFlushJob(core_.buffer, db().retention().BoundOfFlush(compact_revision()));

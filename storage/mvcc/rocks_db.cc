@@ -19,6 +19,9 @@ namespace {
 
 constexpr const char* kNames[kFamilies] = {"default", "latest", "undo", "leases", "lease_keys"};
 constexpr int kCacheShardBits = 2;
+// Indexes, filters and blocks that were read twice may take this share of the block cache. Most
+// other blocks are never read again, because the write buffer caches the versions from them.
+constexpr double kProtectedCacheShare = 0.9;
 
 std::shared_ptr<rocksdb::FileSystem> DiskOf(const MvccOptions& options) {
   return options.fs != nullptr ? MakeRocksFileSystem(options.fs) : rocksdb::FileSystem::Default();
@@ -29,7 +32,8 @@ std::shared_ptr<rocksdb::FileSystem> DiskOf(const MvccOptions& options) {
 RocksDb::RocksDb(const MvccOptions& options)
     : options_(options),
       retention_(std::make_shared<Retention>()),
-      cache_(rocksdb::NewLRUCache(options.block_cache_bytes, kCacheShardBits)) {}
+      cache_(rocksdb::NewLRUCache(options.block_cache_bytes, kCacheShardBits,
+                                  /*strict_capacity_limit=*/false, kProtectedCacheShare)) {}
 
 RocksDb::~RocksDb() {
   for (rocksdb::ColumnFamilyHandle* family : families_) {

@@ -28,6 +28,9 @@ namespace keelson::storage {
 
 enum Family { kMeta = 0, kLatest, kUndo, kLeases, kLeaseKeys, kFamilies };
 
+// How long records will probably stay in a new file. Only long-lived ones are worth compressing.
+enum class Longevity { kShort, kLong };
+
 // Takes the records of a family. Without a value, the record is a deletion.
 using RecordSink =
     absl::FunctionRef<absl::Status(std::string_view key, std::optional<std::string_view> value)>;

@@ -50,7 +50,8 @@ void RocksEnv::Schedule(void (*function)(void*), void* arg, Priority priority, v
   {
     const std::lock_guard lock(mutex_);
     Queue* queue = QueueOf(priority);
-    if (queue == nullptr && priority == Priority::LOW && paused_) queue = &compactions_;
+    if (queue == nullptr && priority == Priority::LOW && (paused_ || deferred_))
+      queue = &compactions_;
     if (queue != nullptr) return queue->push_back({function, arg, tag, unschedule});
   }
   EnvWrapper::Schedule(function, arg, priority, tag, unschedule);
@@ -75,12 +76,15 @@ int RocksEnv::UnSchedule(void* tag, Priority priority) {
   return manual_ ? held : held + EnvWrapper::UnSchedule(tag, priority);
 }
 
-void RocksEnv::PauseCompactions(bool paused) {
+void RocksEnv::PauseCompactions(bool paused) { SetHold(&paused_, paused); }
+void RocksEnv::DeferCompactions(bool deferred) { SetHold(&deferred_, deferred); }
+
+void RocksEnv::SetHold(bool* reason, bool holds) {
   Queue held;
   {
     const std::lock_guard lock(mutex_);
-    paused_ = paused;
-    if (!paused && !manual_) held.swap(compactions_);
+    *reason = holds;
+    if (!paused_ && !deferred_ && !manual_) held.swap(compactions_);
   }
   for (const Work& work : held) {
     EnvWrapper::Schedule(work.function, work.arg, Priority::LOW, work.tag, work.unschedule);

@@ -25,6 +25,8 @@ class RocksEnv : public rocksdb::EnvWrapper {
   bool HasCompactions() const;
   // Compactions that are scheduled while paused wait until they are no longer.
   void PauseCompactions(bool paused);
+  // The same for the end of a flush, independently of PauseCompactions.
+  void DeferCompactions(bool deferred);
 
   void Schedule(void (*function)(void*), void* arg, Priority priority, void* tag,
                 void (*unschedule)(void*)) override;
@@ -46,6 +48,7 @@ class RocksEnv : public rocksdb::EnvWrapper {
   // Null where the work belongs to RocksDB's own threads.
   Queue* QueueOf(Priority priority);
   const Queue* QueueOf(Priority priority) const;
+  void SetHold(bool* reason, bool holds);
   bool RunOne(Queue* queue);
   int RemoveFrom(Queue* queue, void* tag);
 
@@ -53,6 +56,7 @@ class RocksEnv : public rocksdb::EnvWrapper {
   mutable std::mutex mutex_;
   Queue compactions_;  // these are under mutex_
   bool paused_ = false;
+  bool deferred_ = false;
 };
 
 }  // namespace keelson::storage

@@ -29,11 +29,11 @@ void WarmUp(const RocksDb& db, Family family, std::string_view key) {
   it->Seek(ToSlice(key));
 }
 
-// Most of what a flush writes is short-lived, so only compactions compress. Until then, every
-// lookup that misses the cache asks the file's filter, which is fastest in one piece.
-rocksdb::Options OptionsOfNewFiles(const RocksDb& db, Family family) {
+// Until a compaction takes the file, every lookup that misses the cache asks its filter, which is
+// fastest in one piece.
+rocksdb::Options OptionsOfNewFiles(const RocksDb& db, Family family, Longevity longevity) {
   rocksdb::Options options = db.db().GetOptions(db.family(family));
-  options.compression = rocksdb::kNoCompression;
+  if (longevity == Longevity::kShort) options.compression = rocksdb::kNoCompression;
   options.compression_per_level.clear();
   auto table = *options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
   table.partition_filters = false;
@@ -56,7 +56,8 @@ void TableFiles::RemoveLeftovers(const RocksDb& db) {
   db.RemoveFiles(db.options().dir, kIncomingPrefix);
 }
 
-absl::Status TableFiles::Write(Family family, absl::FunctionRef<absl::Status(RecordSink)> produce) {
+absl::Status TableFiles::Write(Family family, absl::FunctionRef<absl::Status(RecordSink)> produce,
+                               Longevity longevity) {
   if (db_->options().metadata_in_memory)
     return absl::ResourceExhaustedError(db_->Describe("the store was opened on a full disk"));
   if (tables_.empty() || tables_.back().column_family != db_->family(family))
@@ -69,7 +70,7 @@ absl::Status TableFiles::Write(Family family, absl::FunctionRef<absl::Status(Rec
   // No snapshot reads the history. With a sequence number, RocksDB would write each file once more.
   tables.options.snapshot_consistency = family != kUndo;
   std::vector<std::string>& files = tables.external_files;
-  const rocksdb::Options options = OptionsOfNewFiles(*db_, family);
+  const rocksdb::Options options = OptionsOfNewFiles(*db_, family, longevity);
   rocksdb::SstFileWriter writer(rocksdb::EnvOptions(options), options, tables.column_family,
                                 /*invalidate_page_cache=*/false, rocksdb::Env::IO_HIGH);
   bool is_open = false;

@@ -25,7 +25,8 @@ class TableFiles {
 
   // `produce` gives the records of `family` to its sink, in key order. The next call may go on with
   // the same family, in new files.
-  absl::Status Write(Family family, absl::FunctionRef<absl::Status(RecordSink)> produce);
+  absl::Status Write(Family family, absl::FunctionRef<absl::Status(RecordSink)> produce,
+                     Longevity longevity = Longevity::kShort);
   // The records are durable when it returns. After an error, a new start has all of them or none.
   absl::Status Ingest();
 

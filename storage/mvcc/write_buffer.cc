@@ -125,7 +125,8 @@ void WriteBuffer::TakeBack(size_t changes) {
   }
 }
 
-void WriteBuffer::Freeze() {
+void WriteBuffer::Freeze(Longevity of_values) {
+  active_->of_values = of_values;
   auto next = std::make_unique<Generation>();
   next->records = std::make_shared<RecordLayer>(
       RecordLayer::Below{active_->records, active_->records->below().files});

@@ -71,6 +71,7 @@ struct Generation {
   uint64_t older_value_bytes = 0;
   uint64_t absent_value_bytes = 0;
   bool may_have_large_values = false;
+  Longevity of_values = Longevity::kShort;
 };
 
 class WriteBuffer {
@@ -87,7 +88,7 @@ class WriteBuffer {
   // Removes changes from the end, until `changes` of them are left.
   void TakeBack(size_t changes);
   // REQUIRES: the generation before is flushed, and all changes are committed.
-  void Freeze();
+  void Freeze(Longevity of_values = Longevity::kShort);
   // Lets the table evict up to `keys` versions that have been flushed. The flush cannot do that,
   // because its thread has a low priority, and would hold locks that the loop needs.
   // REQUIRES: all changes are committed.

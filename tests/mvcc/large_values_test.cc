@@ -75,6 +75,18 @@ TEST_F(LargeValuesTest, OverwritesAndCompactionsOfRocksDbDoNotWriteAValueAgain) 
   EXPECT_EQ(store_.Value("k7"), ValueOf(7, 7));
 }
 
+TEST_F(LargeValuesTest, AFlushCompressesTheValuesOnlyOnceTheStoreIsLarge) {
+  const std::string value(kBytes, 'v');
+  store_.PutMany("first/", kKeys, value);
+  store_.Settle();
+  EXPECT_GE(values_on_disk(), kKeys);
+  store_.PutMany("later/", 5 * kKeys, value);
+  store_.Settle();
+  EXPECT_LT(values_on_disk(), 2 * kKeys);
+  store_.PowerLoss();
+  EXPECT_EQ(store_.Value("later/7"), value);
+}
+
 TEST_F(LargeValuesTest, ACompactionFreesTheOverwrittenValuesAndKeepsTheOthers) {
   Write(0);
   for (int round = 1; round < 4; ++round) Write(round, 9);

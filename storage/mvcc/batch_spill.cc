@@ -103,7 +103,11 @@ absl::Status Batch::Ingest() {
   core_->buffer->Freeze();
   KEELSON_TRY(FlushFrozen(*core_->buffer,
                           core_->db->retention().BoundOfFlush(core_->state.compact_revision)));
-  KEELSON_TRY(spill_->Ingest());
+  // RocksDB 7.8 can choose too low a level for a file if a compaction begins and ends meanwhile.
+  core_->db->env().DeferCompactions(true);
+  const absl::Status status = spill_->Ingest();
+  core_->db->env().DeferCompactions(false);
+  KEELSON_TRY(status);
   KEELSON_TRY(ForgetIngested());
   CloseSpill();
   ingested_ = true;

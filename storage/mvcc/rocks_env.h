@@ -25,7 +25,7 @@ class RocksEnv : public rocksdb::EnvWrapper {
   bool HasCompactions() const;
   // Compactions that are scheduled while paused wait until they are no longer.
   void PauseCompactions(bool paused);
-  // The same for the end of a flush, independently of PauseCompactions.
+  // The same for the time of an ingestion, independently of PauseCompactions.
   void DeferCompactions(bool deferred);
 
   void Schedule(void (*function)(void*), void* arg, Priority priority, void* tag,

@@ -142,7 +142,8 @@ rocksdb::ColumnFamilyOptions RocksDb::FamilyOptions(Family family) const {
   cf.hard_pending_compaction_bytes_limit = 0;
   if (family == kLatest) {
     // Every few flushes rewrite the level below level 0. So it is not compressed, and it has small
-    // files, of which writes to one prefix touch only a few.
+    // files, of which writes to one prefix touch only a few. Without this list, RocksDB 7.8 would
+    // also move files out of level 0 without regard to a running CompactFiles.
     cf.compression_per_level = {rocksdb::kNoCompression, rocksdb::kNoCompression, cf.compression};
     cf.target_file_size_base = options_.file_bytes / 8;
     cf.target_file_size_multiplier = 2;

@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/strip.h"
 #include "cluster/status/problem.h"
 #include "kvctl/members/doctor_protocols.h"
 #include "kvctl/members/doctor_repairs.h"
@@ -85,6 +84,7 @@ class Doctor {
     if (RespondingVoters() <= Voters() / 2) return check;
     return absl::StrCat(check,
                         " A new member opens that port only after it has received the store.",
+                        " Its log shows the progress, or that its disk is too small.",
                         " If its disk is lost, run `kvctl member replace ", one.name(),
                         "`, or `kvctl node add` if `kvctl init` has set up the cluster.");
   }
@@ -193,6 +193,8 @@ class Doctor {
     Fine("lag", absl::StrCat("no member is ", status::kSomeLag, " entries behind"));
   }
 
+  static bool IsStalled(const MemberFacts& one) { return one.status && StallCause(*one.status); }
+
   void Disk() {
     if (AddProblems("disk")) return;
     const auto known = std::ranges::count_if(
@@ -200,7 +202,8 @@ class Doctor {
     if (known == 0) {
       Add(Level::kHint, "disk", "", "no member serves /metrics on its client port",
           "Check etcd_disk_wal_fsync_duration_seconds on the members' metrics port.");
-    } else if (alarms_.empty()) {  // An alarm may mean a full or failing disk.
+    } else if (alarms_.empty() && std::ranges::none_of(members_, IsStalled)) {
+      // An alarm or a stall may mean a full or failing disk.
       Fine("disk", absl::StrCat("99 % of the log's syncs are fast on ", known, " of ",
                                 members_.size(), " members"));
     }
@@ -247,10 +250,8 @@ class Doctor {
   static std::string WhyReadsFail(const MemberFacts& one) {
     if (absl::StrContains(one.health.error, "corrupt cluster"))
       return "The member is out of service because its data is damaged. Its log has the details.";
-    for (absl::string_view error : one.status->errors) {
-      if (absl::ConsumePrefix(&error, "keelson: the member is stalled: "))
-        return absl::StrCat("The member is stalled: ", error, ".");
-    }
+    if (const auto cause = StallCause(*one.status))
+      return absl::StrCat("The member is stalled: ", *cause, ".");
     return "The member cannot reach a leader that has a quorum.";
   }
 

@@ -3,12 +3,14 @@
 #include <ostream>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/match.h"
 #include "base/json_value.h"
 #include "base/try.h"
 #include "base/worker_pool.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/http_get.h"
 #include "kvctl/cli/settings.h"
+#include "kvctl/members/survey.h"
 #include "kvctl/output/text.h"
 
 namespace keelson::kvctl {
@@ -119,6 +121,12 @@ client::MemberHealth HealthOf(const Invocation& invocation, const std::string& e
     health.healthy = health.error.empty();
   } else {
     health.error = FailureBeside(endpoint, health.error);
+  }
+  // A stalled member sends its clients away with this error, although it may know a leader.
+  if (absl::StrContains(health.error, "no leader")) {
+    const auto status = invocation.client().maintenance().Status(endpoint);
+    if (const auto cause = status.ok() ? StallCause(*status) : std::nullopt)
+      health.error += " (the member is stalled: " + *cause + ")";
   }
   return health;
 }

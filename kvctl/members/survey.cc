@@ -1,5 +1,6 @@
 #include "kvctl/members/survey.h"
 
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "base/worker_pool.h"
 #include "cluster/status/member_figures.h"
@@ -29,6 +30,13 @@ void Ask(const Invocation& invocation, const SurveyOptions& options, MemberFacts
 }
 
 }  // namespace
+
+std::optional<std::string> StallCause(const client::MemberStatus& status) {
+  for (absl::string_view error : status.errors) {
+    if (absl::ConsumePrefix(&error, "keelson: the member is stalled: ")) return std::string(error);
+  }
+  return std::nullopt;
+}
 
 std::string MemberFacts::name() const {
   if (!member.name.empty()) return member.name;

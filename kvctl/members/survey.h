@@ -25,6 +25,9 @@ struct MemberFacts {
   std::string name() const;
 };
 
+// Returns why the member cannot follow the cluster, if it reports that.
+std::optional<std::string> StallCause(const client::MemberStatus& status);
+
 struct SurveyOptions {
   bool health = false;  // ask for a linearizable read, too
 };

@@ -82,8 +82,8 @@ std::optional<std::string_view> StallDetector::cause() const {
   if (overdue_ticks_ >= kSlowFactor * timeout_)
     return "a large change takes much longer than on the leader; check the disk";
   if (log_.stalled && log_.lacks_room) {
-    return "the disk has no room for the leader's entries or its snapshot; free or add disk space. "
-           "If the other members are healthy, `kvctl member replace` also helps";
+    return "the disk has no room for the leader's entries or its snapshot; the member's log "
+           "names the sizes; free or add disk space";
   }
   if (log_.stalled) {
     return log_.waits_for_disk

@@ -54,7 +54,7 @@ absl::Status SnapshotReceiver::Prepare() {
     return absl::ResourceExhaustedError(
         absl::StrCat("a snapshot of ", manifest_.total_bytes(), " bytes does not fit into ", root_,
                      " with ", *free, " bytes free; it needs ",
-                     manifest_.total_bytes() + kSpareBytes, ": free space on that disk"));
+                     manifest_.total_bytes() + kSpareBytes, " bytes, so free or add disk space"));
   }
   KEELSON_TRY(fs_->CreateDirectories(dir));
   KEELSON_TRY(WriteFileDurably(*fs_, manifest_path, encoded));

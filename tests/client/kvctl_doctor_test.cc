@@ -99,6 +99,16 @@ TEST(DoctorTest, TheFailedReadOfAStalledMemberHasTheCauseThatTheMemberNames) {
             "The member is stalled: the disk has no room.");
 }
 
+TEST(DoctorTest, TheDisksAreNotCalledFineWhileAMemberIsStalled) {
+  std::vector<MemberFacts> members = Three();
+  const auto praises_disks = [](const Finding& one) {
+    return one.evidence.find("syncs are fast") != std::string::npos;
+  };
+  EXPECT_TRUE(std::ranges::any_of(Diagnose(members, {}), praises_disks));
+  members[1].status->errors = {"keelson: the member is stalled: the disk has no room"};
+  EXPECT_FALSE(std::ranges::any_of(Diagnose(members, {}), praises_disks));
+}
+
 TEST(DoctorTest, OneThatHasNeverStartedIsNamedByItsId) {
   std::vector<MemberFacts> members = Three();
   members.push_back({.member = {.id = 0x8e9e05c52164694d}, .error = "it has never started"});

@@ -59,7 +59,9 @@ void SimRunner::Run(Lane lane, std::function<void()> work, std::function<void()>
   Duration takes = dice_.Between(std::chrono::microseconds(50), std::chrono::microseconds(800));
   if (extra_.count() > 0) takes += dice_.Between(Duration(0), extra_);
   // A large entry may take so long that a leader or the whole state changes meanwhile.
-  if (lane == Lane::kApply && apply_stalls_ && dice_.Below(16) == 0) {
+  // EndApplyStalls cannot take back the stalls of queued jobs, so a long queue gets no more.
+  const bool may_stall = apply_stalls_ && start < loop_.Now() + std::chrono::seconds(3);
+  if (lane == Lane::kApply && may_stall && dice_.Below(16) == 0) {
     takes += dice_.Between(Duration(0), std::chrono::milliseconds(1500));
     stalled_until_ = start + takes;
   }

@@ -68,11 +68,12 @@ bool SomeLogHasLostItsEnd(SimCluster& cluster) {
 
 bool HasLastIntactCopy(SimCluster& cluster, SimMember& victim) {
   SimMember* const damaged = cluster.damaged_member;
-  if (damaged == nullptr || damaged == &victim || !damaged->up()) return false;
+  if (damaged == nullptr || damaged == &victim) return false;
   const std::vector<SimMember*> members = cluster.Current();
   return std::none_of(members.begin(), members.end(), [&](SimMember* other) {
-    return other != &victim && other != damaged && other->up() &&
-           other->node().core().View().durable >= damaged->node().core().commit();
+    if (other == &victim || other == damaged) return false;
+    if (!damaged->up()) return cluster.ledger().HoldsAllCommitted(other->id());
+    return other->up() && other->node().core().View().durable >= damaged->node().core().commit();
   });
 }
 
@@ -88,7 +89,8 @@ bool StoreHasLastIntactCopy(SimCluster& cluster, SimMember& member) {
 bool LogDamage::MayStrike(SimMember& victim) {
   constexpr uint64_t kRoomToRebuild = 32 << 20;
   const auto is_wiped = [](const auto& member) { return member->wiped() && !member->retired(); };
-  return victim.up() && victim.disk().FreeBytes("/").value_or(0) > kRoomToRebuild &&
+  return victim.up() && !HasLastIntactCopy(cluster_, victim) &&
+         victim.disk().FreeBytes("/").value_or(0) > kRoomToRebuild &&
          std::none_of(cluster_.members().begin(), cluster_.members().end(), is_wiped) &&
          cluster_.ledger().Decide([&victim](raft::NodeId id) { return id != victim.id(); });
 }
@@ -155,8 +157,7 @@ void LogDamage::Truncate(SimMember& victim) {
            membership.IncarnationOf(member->id()) != 0;
   };
   if (SomeLogIsUnderRepair(cluster_) || !MayStrike(victim) || membership.IsJoint() ||
-      !membership.IsMember(victim.id()) || !std::all_of(members.begin(), members.end(), agrees) ||
-      HasLastIntactCopy(cluster_, victim)) {
+      !membership.IsMember(victim.id()) || !std::all_of(members.begin(), members.end(), agrees)) {
     return;
   }
   victim.PowerLoss();

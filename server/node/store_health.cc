@@ -10,6 +10,14 @@
 #include "server/node/log_caller.h"
 
 namespace keelson::server {
+namespace {
+
+// The alarm CORRUPT of a member that the cluster does not know yet would stop the writes of all.
+bool CanSingleOut(const ClusterFacts& facts, raft::NodeId member) {
+  return facts.FindMember(member.value()) != nullptr && facts.version() >= kOneMemberCorruptVersion;
+}
+
+}  // namespace
 
 bool StoreHealth::OutOfService() const {
   return parts_.repair.phase() != StoreRepair::Phase::kHealthy ||
@@ -47,6 +55,8 @@ void StoreHealth::OnDifference(const std::vector<raft::NodeId>& wrong) {
   const ClusterFacts& facts = parts_.machine->facts();
   for (const raft::NodeId member : wrong) {
     if (facts.HasAlarm(member.value(), AlarmKind::kCorrupt)) continue;
+    // Its alarm would stop all writes. A comparison names it once it has published its name.
+    if (facts.FindMember(member.value()) == nullptr) continue;
     context_.logger->Error(kNodeCaller, "a member's state differs from that of a quorum",
                            {{"member", Hex(member.value())}});
     parts_.own_entries.RaiseCorrupt(member);
@@ -68,10 +78,7 @@ void StoreHealth::OnRepairMessage(raft::NodeId from, const RepairMessage& messag
   const ClusterFacts& facts = parts_.machine->facts();
   if (message.kind == Kind::kDamaged) {
     damaged_peers_[from] = context_.loop->Now();
-    // The alarm of a member that the cluster does not know yet would stop the writes of all.
-    const bool known =
-        facts.FindMember(from.value()) != nullptr && facts.version() >= kOneMemberCorruptVersion;
-    if (parts_.core.IsLeader() && !parts_.feed.detached() && known)
+    if (parts_.core.IsLeader() && !parts_.feed.detached() && CanSingleOut(facts, from))
       parts_.own_entries.RaiseCorrupt(from);
     return;
   }
@@ -123,6 +130,7 @@ void StoreHealth::TickRepair(Instant now) {
 }
 
 void StoreHealth::TellOwnDamage() {
+  if (!CanSingleOut(parts_.machine->facts(), context_.identity.member)) return;
   if (parts_.repair.found_damage() && parts_.feed.caught_up() && !parts_.feed.detached())
     parts_.own_entries.RaiseCorrupt(context_.identity.member);
 }

@@ -100,6 +100,35 @@ TEST_F(StoreRepairTest, AFollowerWithDamagedTablesReturnsAndKeepsTheEvidence) {
   EXPECT_TRUE(cluster_->member(ill_).disk().Exists(dir + "/store/cause").value());
 }
 
+TEST_F(StoreRepairTest, ANewLearnerWithADamagedStoreDoesNotStopTheWritesOfTheCluster) {
+  server::NodeOptions options = NodeCluster::SmallOptions();
+  options.apply.entries = 1;  // The test sees the state after each entry.
+  Start(3, /*drop_log=*/true, options);
+  etcdserverpb::MemberAddRequest add;
+  add.add_peerurls("http://new:2380");
+  add.set_islearner(true);
+  etcdserverpb::MemberAddResponse added;
+  ASSERT_TRUE(
+      added.ParseFromString(cluster_->Call(leader_, "/etcdserverpb.Cluster/MemberAdd", add).bytes));
+  const size_t learner = cluster_->Join(raft::NodeId(added.member().id()), add.peerurls(0));
+  RestartWith(learner, "pointer");
+
+  // The learner gets the leader's snapshot, but is cut off before it can publish its name.
+  storage::FaultyFileSystem& disk = cluster_->member(learner).disk();
+  ASSERT_TRUE(cluster_->RunUntil([&] { return storage::ReadCurrent(disk, Root(learner)).ok(); }));
+  cluster_->member(learner).Crash();
+  for (size_t voter = 0; voter < 3; ++voter)
+    cluster_->network().Cut(cluster_->member(voter).id(), cluster_->member(learner).id());
+  ASSERT_EQ(cluster_->member(learner).Start(), absl::OkStatus());
+  cluster_->RunFor(std::chrono::milliseconds(500));
+  ASSERT_EQ(cluster_->node(leader_).facts().FindMember(added.member().id()), nullptr);
+
+  cluster_->network().Heal();
+  const auto refuses_writes = [&] { return cluster_->node(leader_).facts().IsClusterCorrupt(); };
+  EXPECT_FALSE(cluster_->RunUntil(refuses_writes));
+  EXPECT_EQ(cluster_->Get(learner, "k7", /*serializable=*/true), value_);
+}
+
 TEST_F(StoreRepairTest, AReplacedStoreIsSentToThePeerThatMustCommitTheEndOfItsAlarm) {
   Start(3);
   const size_t behind = (leader_ + 2) % 3;

@@ -29,7 +29,7 @@
 
 // A slice of entries allocates and frees some thousand objects of one size at once. By default a
 // thread keeps 200 of them, and takes a lock for the rest. Older versions do not know the options.
-// With the default of 10 s, the pages that flushes have freed double the peak memory of a bulk load.
+// By default jemalloc keeps freed pages for 10 s, which doubles the peak memory of a bulk load.
 #if JEMALLOC_VERSION_MAJOR * 100 + JEMALLOC_VERSION_MINOR >= 503
 const char* malloc_conf = "tcache_nslots_small_max:2048,lg_tcache_nslots_mul:5,dirty_decay_ms:1000";
 #endif

@@ -260,6 +260,9 @@ class Doctor {
     absl::Duration slowest;
     for (const MemberFacts& one : members_) {
       if (!one.status || one.health.endpoint.empty()) continue;
+      // Even a healthy learner refuses linearizable reads.
+      if (absl::StrContains(one.health.error, "not supported for learner") && !IsStalled(one))
+        continue;
       slowest = std::max(slowest, one.health.took);
       if (!one.health.healthy) {
         Add(Level::kFailure, "read", one.name(), "a linearizable read fails: " + one.health.error,

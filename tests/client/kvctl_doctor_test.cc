@@ -99,6 +99,17 @@ TEST(DoctorTest, TheFailedReadOfAStalledMemberHasTheCauseThatTheMemberNames) {
             "The member is stalled: the disk has no room.");
 }
 
+TEST(DoctorTest, ALearnerThatRefusesLinearizableReadsIsAFailureOnlyIfItIsStalled) {
+  std::vector<MemberFacts> members = Three();
+  MemberFacts& learner = members.emplace_back(Healthy(4, "m4"));
+  learner.member.is_learner = true;
+  learner.health.healthy = false;
+  learner.health.error = "etcdserver: rpc not supported for learner";
+  EXPECT_NE(Of(Diagnose(members, {}), "read").level, Level::kFailure);
+  learner.status->errors = {"keelson: the member is stalled: the disk has no room"};
+  EXPECT_EQ(Of(Diagnose(members, {}), "read").level, Level::kFailure);
+}
+
 TEST(DoctorTest, TheDisksAreNotCalledFineWhileAMemberIsStalled) {
   std::vector<MemberFacts> members = Three();
   const auto praises_disks = [](const Finding& one) {

@@ -50,6 +50,7 @@ bool SimConnection::Flush() {
     session_->Run();
     OutputQueue out;
     while (session_->wants_write()) session_->Produce(out, SIZE_MAX / 2);
+    session_->Run();  // Requests may have waited for room in the output.
     is_flushing_ = false;
     if (!out.empty()) {
       if (budget_ != nullptr) budget_->HoldUnread(account_, out.size());

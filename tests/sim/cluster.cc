@@ -187,6 +187,8 @@ void SimCluster::OnTurn(SimMember& member, const raft::StateView& before,
   }
   NoteDisk(member);
   NoteRoom(member);
+  if (leads && (now.hard.commit > before.hard.commit || now.hard.commit == now.last.index))
+    commits_wait_since_ = world_.now();
   NoteLeases(member, now);
   CheckState(member);
   if (after_turn_) after_turn_(member, now);
@@ -226,7 +228,8 @@ void SimCluster::NoteRoom(SimMember& member) {
 
 void SimCluster::NoteLeases(SimMember& member, const raft::StateView& now) {
   if (now.role != raft::RoleKind::kLeader || !member.node().lease_table().primary()) return;
-  if (member.IsApplyStalled()) leases_timed_since_ = world_.now();
+  const bool cannot_commit = world_.now() - commits_wait_since_ > member.options().election_timeout;
+  if (member.IsApplyStalled() || cannot_commit) leases_timed_since_ = world_.now();
   if (std::exchange(timed_leases_in_[member.id()], now.hard.term) == now.hard.term) return;
   leases_timed_since_ = world_.now();
 }

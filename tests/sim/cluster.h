@@ -55,7 +55,8 @@ class SimCluster {
   std::vector<SimMember*> Current();
 
   // When a leader last began to time leases, each of which has its full time again from then on.
-  // Lease time stops during an injected stall of its apply, so the end of one counts too.
+  // Lease time stops during an injected stall of its apply, and while it cannot commit, so the end
+  // of either counts too.
   Instant leases_timed_since() const { return leases_timed_since_; }
 
   // A member with an empty disk, ready to be added. Starts at once.
@@ -137,6 +138,7 @@ class SimCluster {
   std::map<raft::NodeId, raft::Term> timed_leases_in_;  // the same for timing leases
   bool out_of_service_ = false;                         // damaged_member, at its last turn
   Instant leases_timed_since_;
+  Instant commits_wait_since_;  // when a leader last committed, or had nothing to commit
   std::vector<std::unique_ptr<SimMember>> members_;
 };
 

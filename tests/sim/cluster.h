@@ -58,6 +58,8 @@ class SimCluster {
   // Lease time stops during an injected stall of its apply, and while it cannot commit, so the end
   // of either counts too.
   Instant leases_timed_since() const { return leases_timed_since_; }
+  // A grant can wait for its turn at a slow member until long after the clients have stopped.
+  void NoteLeaseGrant() { leases_timed_since_ = world_.now(); }
 
   // A member with an empty disk, ready to be added. Starts at once.
   SimMember& AddSpare();

@@ -23,6 +23,7 @@ void LeaseClient::GrantOne() {
       [this, ttl, asked](const std::string& bytes) {
         etcdserverpb::LeaseGrantResponse response;
         response.ParseFromString(bytes);
+        cluster_.NoteLeaseGrant();
         auto promise = std::make_shared<Promise>();
         promise->id = response.id();
         promise->until = asked + std::chrono::seconds(ttl);

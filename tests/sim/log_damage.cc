@@ -81,7 +81,10 @@ bool StoreHasLastIntactCopy(SimCluster& cluster, SimMember& member) {
   const raft::Index base = member.node().core().View().base.index;
   const std::vector<SimMember*> members = cluster.Current();
   const auto has_copy = [&](SimMember* other) {
-    return other != &member && other->up() && other->node().core().View().durable >= base;
+    if (other == &member || !other->up()) return false;
+    // A member with a truncated log needs a leader before it can help.
+    if (cluster.has_truncated_log && other->node().repair_status().log_damaged) return false;
+    return other->node().core().View().durable >= base;
   };
   return std::none_of(members.begin(), members.end(), has_copy) && SomeLogIsUnderRepair(cluster);
 }

@@ -74,6 +74,7 @@ void Describe(Fields<ProcessSpec>& field) {
   field("command", &ProcessSpec::command);
   field("entrypoint", &ProcessSpec::entrypoint);
   field("environment", &ProcessSpec::environment);
+  field("unset_environment", &ProcessSpec::unset_environment);
   field("user", &ProcessSpec::user);
   field("working_dir", &ProcessSpec::working_dir);
   field("tty", &ProcessSpec::tty);

@@ -56,6 +56,7 @@ struct ProcessSpec {
   std::optional<StringList> command = {};
   std::optional<StringList> entrypoint = {};
   StringMap environment = {};
+  StringList unset_environment = {};  // Variables of the image that the container does not get.
   std::string user = {};
   std::string working_dir = {};
   bool tty = false;

@@ -15,6 +15,7 @@ void VisitServiceFields(const Visitor& field) {
   field(&ServiceSpec::platform, kInHash | kInRuns, "platform");
   field(&ServiceSpec::pull_policy, kInRuns, "pull_policy");
   field(&ServiceSpec::container_name, kInHash | kInEndpoint, "container_name");
+  field(&ServiceSpec::underscore_names, kInHash | kInEndpoint, "underscore_names");
   field(&ServiceSpec::hostname, kInHash | kInEndpoint, "hostname");
   field(&ServiceSpec::domainname, kInHash | kInRuns, "domainname");
   field(&ServiceSpec::labels, kInHash | kInRuns, "labels");

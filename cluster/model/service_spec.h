@@ -29,6 +29,7 @@ struct ServiceSpec {
   std::string pull_policy = {};
 
   std::string container_name = {};
+  bool underscore_names = false;  // Containers are named "shop_web_1", as by Compose 1.
   std::string hostname = {};
   std::string domainname = {};
   StringMap labels = {};
@@ -97,6 +98,11 @@ ServiceSpec PartOfSpec(const ServiceSpec& spec, SpecPart part);
 // The reference by which a host gets the image.
 inline const std::string& ImageOf(const ServiceSpec& spec) {
   return spec.pinned ? *spec.pinned : spec.image;
+}
+
+// Separates the application, the service and the number in a container's default name.
+inline const char* NameSeparatorOf(const ServiceSpec& spec) {
+  return spec.underscore_names ? "_" : "-";
 }
 
 inline bool IsGlobal(const ServiceSpec& spec) {

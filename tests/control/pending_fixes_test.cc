@@ -134,5 +134,25 @@ TEST_F(PendingFixesTest, OnlyADependentWithRestartIsReplacedTogetherWithItsDepen
   EXPECT_EQ(TaskOf("mail"), mail);
 }
 
+TEST_F(PendingFixesTest, AVariableWithoutAValueIsRemovedOnlyWithTheNextChange) {
+  Up(Shop(R"("web":{"image":"good:1"})"));
+  const std::string before = TaskOf("web");
+  const std::string same = R"("web":{"image":"good:1","unset_environment":["A"]})";
+  const Plan plan = Value(PlanDeployment(context_, {.package = Shop(same)}));
+  EXPECT_THAT(plan.pending, ElementsAre(Field(&PendingFix::fix, HasSubstr("without a value"))));
+  Up(Shop(same));
+  EXPECT_EQ(TaskOf("web"), before);
+  Up(Shop(R"("web":{"image":"good:2","unset_environment":["A"]})"));
+  EXPECT_THAT(StoredWeb().process.unset_environment, ElementsAre("A"));
+}
+
+TEST_F(PendingFixesTest, AnotherSeparatorOfNamesAloneReplacesNoContainer) {
+  Up(Shop(R"("web":{"image":"good:1","underscore_names":true})"));
+  const std::string before = TaskOf("web");
+  Up(Shop(R"("web":{"image":"good:1"})"));
+  EXPECT_EQ(TaskOf("web"), before);
+  EXPECT_TRUE(StoredWeb().underscore_names);
+}
+
 }  // namespace
 }  // namespace keelson::control

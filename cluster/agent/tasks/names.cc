@@ -13,7 +13,8 @@ int64_t ContainerNumberOf(const model::Allocation& allocation) {
 }
 
 std::string DefaultNameOf(const model::Allocation& allocation) {
-  return absl::StrCat(allocation.app().str(), "-", allocation.service(), "-",
+  const char* const separator = NameSeparatorOf(*allocation.spec);
+  return absl::StrCat(allocation.app().str(), separator, allocation.service(), separator,
                       ContainerNumberOf(allocation));
 }
 

@@ -56,10 +56,11 @@ Container DescribeTask(const model::ClusterView& view, const TaskLocation& locat
         model::PublicAddressOf(host->second.settings).value_or(container.host_address);
   }
   if (container.name.empty()) {
-    container.name = absl::StrCat(allocation.app().str(), "-", allocation.service());
+    const char* const separator = NameSeparatorOf(*allocation.spec);
+    container.name = absl::StrCat(allocation.app().str(), separator, allocation.service());
     const std::string replica =
         location.slot.is_global() ? location.host.name : absl::StrCat(location.slot.number);
-    if (!allocation.is_job()) absl::StrAppend(&container.name, "-", replica);
+    if (!allocation.is_job()) absl::StrAppend(&container.name, separator, replica);
   }
   // The record of a job has its service only as the first part of its name.
   if (allocation.is_job()) {

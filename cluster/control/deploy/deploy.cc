@@ -159,6 +159,7 @@ Future<DeliveredRelease> DeliverRelease(const Context& context, const ResolvedDe
   KEELSON_AWAIT_OK(PinImages(context, view, pin, &package));
   const auto pending = ApplyFixes(view, resolved.recreated, &spec);
   if (!pending.ok()) co_return pending.status();
+  ReportHeldEdits(context, resolved.selected, *pending);
   KEELSON_AWAIT_OK(ReportTrashedData(context, view, spec));
   ReportIgnoredKeys(context, view, spec);
 

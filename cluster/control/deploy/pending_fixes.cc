@@ -32,6 +32,36 @@ constexpr LoaderFix kLoaderFixes[] = {
     {"`gpus` takes effect", [](ServiceSpec* spec) { spec->gpus.clear(); }},
 };
 
+// A part of a service that the loader of release d3e5289 did not produce.
+struct LaterFix {
+  const char* text;
+  // Takes the part back, unless `stored` shows that the service has got the correction.
+  void (*hold_back)(const ServiceSpec& stored, ServiceSpec* spec);
+};
+
+constexpr LaterFix kLaterFixes[] = {
+    {"a variable without a value removes that of the image",
+     [](const ServiceSpec& stored, ServiceSpec* spec) {
+       if (stored.process.unset_environment.empty()) spec->process.unset_environment.clear();
+     }},
+    // Compose, too, keeps the names of existing containers, with and without the flag.
+    {"`--compatibility` decides between hyphens and underscores in the names of containers",
+     [](const ServiceSpec& stored, ServiceSpec* spec) {
+       spec->underscore_names = stored.underscore_names;
+     }},
+};
+
+// Returns the texts of the corrections that `spec` has lost.
+std::vector<std::string> HoldBackLaterFixes(const ServiceSpec& stored, ServiceSpec* spec) {
+  std::vector<std::string> texts;
+  for (const LaterFix& fix : kLaterFixes) {
+    const ServiceSpec before = *spec;
+    fix.hold_back(stored, spec);
+    if (*spec != before) texts.emplace_back(fix.text);
+  }
+  return texts;
+}
+
 // A service in both of its forms.
 struct Forms {
   ServiceSpec released = {};
@@ -129,12 +159,14 @@ absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& vie
     const model::Shared<ServiceSpec>* const stored = FindStored(current, name);
     const ServiceSpec* const before = stored != nullptr ? &**stored : nullptr;
     Forms forms{.released = *spec, .fixed = *spec};
+    const bool may_keep = stored != nullptr && !recreated.contains(name);
+    std::vector<std::string> later;
+    if (may_keep) later = HoldBackLaterFixes(*before, &forms.released);
     UndoLoaderFixes(&forms);
     EnableAllKeys(&forms);
     PublishDnsPort(&forms);
     ResolveRestart(before, &forms);
-    const bool keeps = stored != nullptr && !recreated.contains(name) &&
-                       IsUnchanged(forms.released, *application, *stored, *current);
+    const bool keeps = may_keep && IsUnchanged(forms.released, *application, *stored, *current);
     if (keeps) {
       if (absl::c_any_of(spec->ports, NeedsNumber)) {
         forms.differences.emplace_back("each port without a fixed number is published");
@@ -144,9 +176,28 @@ absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& vie
       return assigned;
     }
     ServiceSpec& result = keeps ? forms.released : forms.fixed;
+    if (may_keep) {
+      ServiceSpec held = result;
+      HoldBackLaterFixes(*before, &held);
+      if (keeps ||
+          ContainerHash(held, *application) == ContainerHash(*before, current->application)) {
+        result = std::move(held);
+        for (const std::string& text : later) pending.push_back({name, text, true});
+      }
+    }
     if (result != *spec) spec = std::move(result);
   }
   return pending;
+}
+
+void ReportHeldEdits(const Context& context, const std::set<std::string>& selected,
+                     const std::vector<PendingFix>& pending) {
+  for (const PendingFix& one : pending) {
+    if (!one.may_be_edit || !selected.contains(one.service)) continue;
+    context.Report(
+        KeyIgnored{one.service, absl::StrCat("after its next change or `up --force-recreate ",
+                                             one.service, "`, ", one.fix)});
+  }
 }
 
 void ReportIgnoredKeys(const Context& context, const model::ClusterView& view,

@@ -15,14 +15,21 @@ namespace keelson::control {
 struct PendingFix {
   std::string service = {};
   std::string fix = {};  // What will change, as a sentence.
+  // The stored service looks the same if the user has only just asked for this change.
+  bool may_be_edit = false;
 };
 
 // Gives each service of `application` the form in which it is stored. A service that release
-// 8a4b631 deployed, that has not changed and that is not in `recreated` keeps that release's form.
+// 8a4b631 deployed, that has not changed and that is not in `recreated` keeps that release's form,
+// and any other unchanged service keeps its containers.
 // Returns the corrections that such services lack. REQUIRES: the images are pinned.
 absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& view,
                                                    const std::set<std::string>& recreated,
                                                    model::ApplicationSpec* application);
+
+// Reports KeyIgnored for each correction of the selected services that the user may be waiting for.
+void ReportHeldEdits(const Context& context, const std::set<std::string>& selected,
+                     const std::vector<PendingFix>& pending);
 
 // Reports KeyIgnored for each key that the engine of some host is too old for.
 void ReportIgnoredKeys(const Context& context, const model::ClusterView& view,

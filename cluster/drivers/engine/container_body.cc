@@ -14,6 +14,10 @@ model::StringList EnvironmentOf(const model::ServiceSpec& spec, const ContainerO
   for (const auto& [name, value] : spec.process.environment) {
     variables.push_back(absl::StrCat(name, "=", value));
   }
+  // The engine removes a variable that has no equals sign.
+  for (const std::string& name : spec.process.unset_environment) {
+    if (!spec.process.environment.contains(name)) variables.push_back(name);
+  }
   if (options.fencing_token) {
     variables.push_back(absl::StrCat("KEELSON_FENCING_TOKEN=", *options.fencing_token));
   }

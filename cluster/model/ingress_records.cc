@@ -1,5 +1,7 @@
 #include "cluster/model/ingress_records.h"
 
+#include <algorithm>
+
 #include "cluster/model/codec.h"
 
 namespace keelson::model {
@@ -10,6 +12,7 @@ void Describe(Fields<IngressSetting>& field) {
   field("acme_email", &IngressSetting::acme_email);
   field("acme_ca", &IngressSetting::acme_ca);
   field("probe", &IngressSetting::probe, kAlways);
+  field("former_cas", &IngressSetting::former_cas);
 }
 
 void Describe(Fields<Route>& field) {
@@ -33,12 +36,20 @@ void Describe(Fields<Certificate>& field) {
   field("begins", &Certificate::begins);
   field("expires", &Certificate::expires);
   field("renew", &Certificate::renew);
+  field("advised", &Certificate::advised);
   field("error", &Certificate::error);
   field("orders", &Certificate::orders);
   field("retry_at", &Certificate::retry_at);
   field("order_server", &Certificate::order_server);
   field("order", &Certificate::order);
   field("for_managers", &Certificate::for_managers);
+  field("order_since", &Certificate::order_since);
+}
+
+// The CA may delay the renewal only a little, because the last quarter causes an alert.
+Millis Certificate::renews() const {
+  const Millis lifetime = expires - begins;
+  return advised ? std::min(*advised, expires - lifetime * 2 / 7) : expires - lifetime / 3;
 }
 
 void Describe(Fields<Issuer>& field) {

@@ -22,7 +22,9 @@ struct IngressSetting {
   std::string acme_url = "https://acme-v02.api.letsencrypt.org/directory";
   std::string acme_email = {};
   std::string acme_ca = {};  // PEM: the CA of the ACME server itself, if the hosts do not trust it.
-  bool probe = true;         // Before an order, the name must lead to the cluster.
+  bool probe = true;         // Before its first order, a name must lead to the cluster.
+  // By URL: the `acme_ca` of former servers, which still renew their certificates.
+  std::map<std::string, std::string> former_cas = {};
   Origin origin = {};
 };
 void Describe(Fields<IngressSetting>& field);
@@ -40,7 +42,7 @@ struct Route {
 };
 void Describe(Fields<Route>& field);
 
-// By the domain name, which begins with "*." only if a user has added the certificate.
+// By the domain name, which may begin with "*.".
 struct Certificate {
   static constexpr const char* kKeys = cluster_keys::kCertificates;
   enum class Source { kAcme, kCluster, kUser };
@@ -51,7 +53,8 @@ struct Certificate {
   std::string acme_url = {};  // Of the server that has issued it.
   Millis begins = 0;
   Millis expires = 0;
-  bool renew = false;  // A user wants a new one now.
+  bool renew = false;                  // A user wants a new one now, from `order_server`.
+  std::optional<Millis> advised = {};  // The time of renewal that the CA suggests (RFC 9773).
 
   // The attempts to get the next one.
   std::optional<std::string> error = {};
@@ -60,19 +63,25 @@ struct Certificate {
   std::string order_server = {};                 // The ACME server of these attempts.
   std::optional<std::string> order = {};         // The URL of the open order.
   std::optional<SealedValue> for_managers = {};  // The key of that order.
+  std::optional<Millis> order_since = {};
 
-  Millis renews() const { return expires - (expires - begins) / 3; }
+  Millis renews() const;
 };
 std::span<const std::string_view> NamesOf(Certificate::Source);
 void Describe(Fields<Certificate>& field);
 
-// The scheduler leader creates each of the two when it is first needed.
+// A secret that only managers open. The scheduler leader creates kAcme and kCluster when it first
+// needs them. Admins write the others, whose names have a prefix.
 struct Issuer {
   static constexpr const char* kKeys = cluster_keys::kIssuers;
   static constexpr char kAcme[] = "acme";
   static constexpr char kCluster[] = "cluster";
+  static constexpr char kBindingPrefix[] = "binding/";  // and the URL of an ACME server
+  static constexpr char kDnsPrefix[] = "dns/";          // and the name of a DnsZone
+  static constexpr char kEntryPrefix[] = "entry/";      // and the name of an EntryAddress
 
-  std::string public_part = {};   // The thumbprint of the account's key, or the CA's certificate.
+  // The thumbprint of the account's key, the CA's certificate, or the key id of a binding.
+  std::string public_part = {};
   SealedValue for_managers = {};  // The key.
 };
 void Describe(Fields<Issuer>& field);

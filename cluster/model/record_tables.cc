@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/confinement.h"
+#include "cluster/model/dns_records.h"
 #include "cluster/model/endpoint_index.h"
 #include "cluster/model/event_records.h"
 #include "cluster/model/job_records.h"

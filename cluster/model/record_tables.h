@@ -50,7 +50,9 @@ using TabledRecords =
                struct Canary, struct IngressReport, struct TunnelSetting, struct TunnelReport,
                struct Registration, struct CheckResult, struct ForeignReport,
                struct RegistrySetting, struct IndexState, struct Claims, struct Share,
-               struct OwnershipState, struct Confinement, struct TrialPaths, struct TaskOutput>;
+               struct OwnershipState, struct Confinement, struct TrialPaths, struct TaskOutput,
+               struct DnsZone, struct DnsZoneTest, struct EntryAddress, struct EntryAssignment,
+               struct EntryReport>;
 
 class RecordTables {
  public:

@@ -49,6 +49,7 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
   // The other keys that the flag enables are part of the hash themselves.
   container.all_keys = RunsToCompletion(spec);
   for (MountSpec& mount : container.mounts) mount.bind.create_host_path = false;
+  for (auto& [name, attachment] : container.networks) attachment.gw_priority = 0;
   JsonValue parts = JsonValue::Array();
   parts.items.push_back(Encode(container, Style::kKnownOnly));
   JsonValue& networks = parts.items.emplace_back(JsonValue::Object());

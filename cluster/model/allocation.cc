@@ -71,6 +71,7 @@ void Describe(Fields<Allocation>& field) {
   field("create_host_paths", &Allocation::create_host_paths);
   field("service_address", &Allocation::service_address);
   field("mirrored", &Allocation::mirrored);
+  field("create_stopped", &Allocation::create_stopped);
 }
 
 std::string ToJson(const Allocation& allocation) { return EncodeText(allocation); }

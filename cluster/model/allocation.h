@@ -72,7 +72,8 @@ struct Allocation {
   bool create_host_paths = false;
   // A copy of the number of the service's address. It is used only if the store loses the record.
   std::optional<AddressNumber> service_address = {};
-  bool mirrored = false;  // The volumes that this container begins get a second copy.
+  bool mirrored = false;        // The volumes that this container begins get a second copy.
+  bool create_stopped = false;  // The agent creates the container although it is `stopped`.
   Origin origin = {};
 
   const AppId& app() const { return slot.app(); }

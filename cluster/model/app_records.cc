@@ -55,6 +55,7 @@ void Describe(Fields<DesiredState>& field) {
   field("no_rollback_of", &DesiredState::no_rollback_of);
   field("copies", &DesiredState::copies);
   field("mirror_bytes", &DesiredState::mirror_bytes);
+  field("created", &DesiredState::created);
 }
 
 void Describe(Fields<Release>& field) {
@@ -69,6 +70,7 @@ void Describe(Fields<Job>& field) {
   field("spec", &Job::spec, kRequired);
   field("networks", &Job::networks, kAlways);
   field("volumes", &Job::volumes, kAlways);
+  field("auto_remove", &Job::auto_remove);
 }
 
 void Describe(Fields<Waiting>& field) {

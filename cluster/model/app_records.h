@@ -53,6 +53,9 @@ struct DesiredState {
   std::optional<int64_t> no_rollback_of = {};  // This release stays even if it fails.
   std::optional<int64_t> copies = {};          // Of its volumes. If absent, they stay as they are.
   std::optional<int64_t> mirror_bytes = {};    // The size of each of its mirrors.
+  // The stopped services that get containers nevertheless, each with its `renewed` at the request.
+  // A removal of the containers increases `renewed`, and so ends the request.
+  std::map<std::string, int64_t> created = {};
   Origin origin = {};
 
   bool IsStopped(const std::string& service) const;
@@ -76,6 +79,7 @@ struct Job {
   Shared<ServiceSpec> spec = {};
   NetworkSpecs networks = {};
   VolumeSpecs volumes = {};
+  bool auto_remove = false;  // The scheduler deletes the job when its container has exited.
   Origin origin = {};
 };
 

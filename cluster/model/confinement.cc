@@ -181,6 +181,7 @@ class ExceptionFinder {
       case MountType::kTree:
         if (!mount.owned_tree.empty()) CheckFileName(mount.owned_tree);
         return CheckFileName(mount.source);
+      case MountType::kImage:
       case MountType::kTmpfs:
         return;
     }

@@ -174,6 +174,7 @@ void Describe(Fields<NetworkAttachment>& field) {
   field("aliases", &NetworkAttachment::aliases);
   field("ipv4_address", &NetworkAttachment::ipv4_address);
   field("mac_address", &NetworkAttachment::mac_address);
+  field("interface_name", &NetworkAttachment::interface_name);
   field("gw_priority", &NetworkAttachment::gw_priority, kLenient);
 }
 

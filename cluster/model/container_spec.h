@@ -209,6 +209,7 @@ struct NetworkAttachment {
   StringList aliases = {};
   std::string ipv4_address = {};
   std::string mac_address = {};
+  std::string interface_name = {};
   int64_t gw_priority = 0;  // Orders the networks in which a name is looked up, highest first.
   Origin origin = {};
   friend bool operator==(const NetworkAttachment&, const NetworkAttachment&) = default;

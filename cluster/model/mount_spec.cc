@@ -8,7 +8,8 @@
 namespace keelson::model {
 
 std::span<const std::string_view> NamesOf(MountType) {
-  static constexpr std::string_view kNames[] = {"volume", "bind", "tmpfs", "file", "tree", "data"};
+  static constexpr std::string_view kNames[] = {"volume", "bind", "tmpfs", "file",
+                                                "tree",   "data", "image"};
   return kNames;
 }
 
@@ -27,6 +28,11 @@ void Describe(Fields<VolumeOptions>& field) {
   field("nocopy", &VolumeOptions::nocopy);
   field("subpath", &VolumeOptions::subpath);
   field("distinct", &VolumeOptions::distinct);
+}
+
+void Describe(Fields<ImageMountOptions>& field) {
+  field("subpath", &ImageMountOptions::subpath);
+  field("pinned", &ImageMountOptions::pinned);
 }
 
 void Describe(Fields<FileOwner>& field) {
@@ -60,6 +66,7 @@ void Describe(Fields<MountSpec>& field) {
   field("gid", &MountSpec::gid);
   field("secret", &MountSpec::secret);
   field("sealed", &MountSpec::sealed);
+  field("image", &MountSpec::image, kLenient);
 }
 
 std::optional<DataKind> LocalDataOf(const MountSpec& mount) {

@@ -11,6 +11,9 @@
 
 namespace keelson::model {
 
+// The name in HostInfo::features of an agent that knows MountType::kImage.
+inline constexpr char kImageMountsFeature[] = "image-mounts";
+
 enum class MountType {
   kVolume,  // A volume of the engine. `source` is its real name, or empty if it is anonymous.
   kBind,    // A path of the host.
@@ -20,6 +23,7 @@ enum class MountType {
   // A directory or file of the project that is data. `source` is the name of its volume. Without
   // `content`, the directory is filled once from the manifest `tree` in the store.
   kData,
+  kImage,  // The files of the image `source`. Release d3e5289 cannot read this type.
 };
 std::span<const std::string_view> NamesOf(MountType);
 
@@ -38,6 +42,13 @@ struct VolumeOptions {
   bool distinct = false;
   Origin origin = {};
   friend bool operator==(const VolumeOptions&, const VolumeOptions&) = default;
+};
+
+struct ImageMountOptions {
+  std::string subpath = {};                // Only this directory of the image is mounted.
+  std::optional<std::string> pinned = {};  // As ServiceSpec::pinned.
+  Origin origin = {};
+  friend bool operator==(const ImageMountOptions&, const ImageMountOptions&) = default;
 };
 
 // The mode and the owner that a file or directory has beside the compose file.
@@ -80,6 +91,7 @@ struct MountSpec {
   int64_t gid = 0;
   bool secret = false;
   bool sealed = false;  // The store holds it encrypted.
+  ImageMountOptions image = {};
   Origin origin = {};
   friend bool operator==(const MountSpec&, const MountSpec&) = default;
 };

@@ -80,6 +80,8 @@ void Describe(Fields<TaskStatus>& field) {
   field("outdated_resolver", &TaskStatus::outdated_resolver);
   field("warning", &TaskStatus::warning);
   field("forgotten", &TaskStatus::orphan);
+  field("pre_stop_output", &TaskStatus::pre_stop_output);
+  field("pre_stop_failure", &TaskStatus::pre_stop_failure);
 }
 
 std::string ToJson(const TaskStatus& status) { return EncodeText(status); }

@@ -61,6 +61,10 @@ struct TaskStatus {
   std::optional<Allocation> orphan = {};
   // A problem that does not stop the container, such as a template that fails its check.
   std::optional<std::string> warning = {};
+  // Of a container that was stopped on request: the end of the output of its `pre_stop` hooks, and
+  // their failure.
+  std::optional<std::string> pre_stop_output = {};
+  std::optional<std::string> pre_stop_failure = {};
   Origin origin = {};
 
   bool ready() const { return health == Health::kReady; }

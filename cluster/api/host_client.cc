@@ -131,6 +131,10 @@ absl::Status HostClient::Logs(const HostAddress& host, const std::string& contai
   request.set_follow(options.follow);
   request.set_tail(options.tail);
   request.set_since(options.since);
+  if (options.access) {
+    request.set_access_log_of(options.access->app);
+    for (const std::string& service : options.access->services) request.add_services(service);
+  }
   const auto stream = stub->Logs(&context, request);
   v1::LogLine line;
   while (stream->Read(&line)) {

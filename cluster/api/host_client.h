@@ -29,11 +29,17 @@ struct HostAddress {
   int64_t incarnation = 0;
 };
 
+struct AccessLogChoice {
+  std::string app = {};
+  std::vector<std::string> services = {};  // Empty means all.
+};
+
 struct LogOptions {
   bool follow = false;
   int64_t tail = 0;
   int64_t since = 0;
   std::optional<absl::Duration> timeout = {};  // of the whole call
+  std::optional<AccessLogChoice> access = {};  // instead of the container's log
 };
 
 struct LogEntry {

@@ -98,15 +98,16 @@ class EdgeKeyReader {
     const std::optional<JsonValue> value = item.is_object() ? item : LongRoute(item.text);
     if (!value)
       return Wrong("a route is NAME[/PATH]:PORT[/PROTOCOL], such as shop.example.com:8000/https");
-    RefuseOtherKeys(*value,
-                    {"host", "path", "port", "protocol", "strip_path", "allow", "basic_auth"});
+    RefuseOtherKeys(*value, {"host", "path", "port", "protocol", "strip_path", "allow",
+                             "basic_auth", "redirect"});
     model::RouteSpec route{.host = ScalarOf(*value, "host"),
                            .path = ScalarOf(*value, "path"),
                            .allow = ListOf(*value, "allow"),
                            .users = ListOf(*value, "basic_auth")};
     if (!ScalarOf(*value, "path", "/").starts_with('/') && item.is_object())
       return Wrong("the path must begin with /");
-    if (!absl::SimpleAtoi(ScalarOf(*value, "port"), &route.port)) route.port = 0;
+    if (!absl::SimpleAtoi(ScalarOf(*value, "port", "0"), &route.port)) route.port = -1;
+    if (value->Find("redirect") != nullptr) route.redirect = ScalarOf(*value, "redirect");
     if (!absl::SimpleAtob(ScalarOf(*value, "strip_path", "false"), &route.strip_path))
       Wrong("strip_path must be true or false");
     const auto protocol = model::Decode<model::RouteSpec::Protocol>(

@@ -2,9 +2,36 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::model {
+
+void Describe(Fields<ProxySetting>& field) {
+  field("trusted_proxies", &ProxySetting::trusted_proxies);
+  field("client_header", &ProxySetting::client_header);
+  field("proxy_protocol", &ProxySetting::proxy_protocol);
+  field("access_log", &ProxySetting::access_log);
+}
+
+std::optional<std::string> FaultOf(const ProxySetting& setting) {
+  for (const std::string& range : setting.trusted_proxies) {
+    if (!IsAddressRange(range))
+      return absl::StrCat("'", range, "' is not an address, or a range such as 10.0.0.0/24");
+  }
+  const std::string& header = setting.client_header;
+  const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || c == '-'; };
+  if (header.empty() || header.size() > 64 || !absl::ascii_isalpha(header[0]) ||
+      !std::ranges::all_of(header, is_plain))
+    return absl::StrCat("'", header, "' is not the name of a header, such as X-Forwarded-For");
+  for (const char* const other : {"forwarded", "host", "x-forwarded-proto"}) {
+    if (absl::EqualsIgnoreCase(header, other))
+      return absl::StrCat("the header ", header, " does not list addresses; use X-Forwarded-For");
+  }
+  return std::nullopt;
+}
 
 void Describe(Fields<IngressSetting>& field) {
   field("labels", &IngressSetting::labels, kAlways);
@@ -13,6 +40,7 @@ void Describe(Fields<IngressSetting>& field) {
   field("acme_ca", &IngressSetting::acme_ca);
   field("probe", &IngressSetting::probe, kAlways);
   field("former_cas", &IngressSetting::former_cas);
+  field.Inline(&IngressSetting::proxy);
 }
 
 void Describe(Fields<Route>& field) {

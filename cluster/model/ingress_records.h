@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "cluster/model/backup_target.h"
 #include "cluster/model/route_spec.h"
@@ -13,6 +14,25 @@
 namespace keelson::model {
 
 void Describe(Fields<SealedValue>& field);
+
+// The name in HostInfo::features of an agent that knows this setting, wildcard routes and
+// redirects, and keeps an access log.
+inline constexpr char kProxyFeature[] = "proxy";
+
+// How the proxies treat their clients (docs/load-balancers.md).
+struct ProxySetting {
+  // The addresses and ranges that may name a client: in `client_header`, or by the PROXY protocol.
+  std::vector<std::string> trusted_proxies = {};
+  std::string client_header = "X-Forwarded-For";
+  bool proxy_protocol = false;
+  bool access_log = true;
+  friend bool operator==(const ProxySetting&, const ProxySetting&) = default;
+};
+void Describe(Fields<ProxySetting>& field);
+
+// Returns what is wrong. The fields of a setting without a fault have no character that means
+// anything in the proxy's configuration.
+std::optional<std::string> FaultOf(const ProxySetting& setting);
 
 // One record, which admins write.
 struct IngressSetting {
@@ -25,6 +45,7 @@ struct IngressSetting {
   bool probe = true;         // Before its first order, a name must lead to the cluster.
   // By URL: the `acme_ca` of former servers, which still renew their certificates.
   std::map<std::string, std::string> former_cas = {};
+  ProxySetting proxy = {};
   Origin origin = {};
 };
 void Describe(Fields<IngressSetting>& field);
@@ -120,7 +141,7 @@ void Describe(Fields<CanaryCounts>& field);
 struct IngressReport {
   static constexpr char kKeys[] = "/keelson/hosts/*/ingress";
 
-  int64_t revision = 0;  // Of the newest route or certificate that the host has tried to apply.
+  int64_t revision = 0;  // Of the newest route, certificate or setting that it has tried to apply.
   std::optional<std::string> error = {};
   std::map<std::string, CanaryCounts> canaries = {};
   std::set<std::string> refused = {};  // Routes whose port a container of this host has not opened.

@@ -98,7 +98,7 @@ std::optional<RouteProblem> ProblemOfRoute(const ClusterView& view, const Route&
            IsServing(view, task->first, task->second);
   };
   if (tls && tls->kind != RouteTrouble::kWarning) return tls;
-  if (std::ranges::any_of(view.TasksOf(route.app), serves)) {
+  if (route.spec.redirect || std::ranges::any_of(view.TasksOf(route.app), serves)) {
     auto hosts = ProblemOnHosts(view, route);
     if (!tls || (hosts && hosts->kind != RouteTrouble::kWarning)) return hosts;
   }
@@ -124,7 +124,7 @@ IngressSetting IngressSettingOf(const ClusterView& view) {
 std::set<std::string> TlsNamesOf(const ClusterView& view) {
   std::set<std::string> names;
   for (const auto& [name, route] : view.records().Of<Route>()) {
-    if (route.spec.uses_tls() && IsDomainName(route.spec.host)) names.insert(route.spec.host);
+    if (route.spec.uses_tls() && IsRouteHost(route.spec.host)) names.insert(route.spec.host);
   }
   return names;
 }
@@ -132,8 +132,9 @@ std::set<std::string> TlsNamesOf(const ClusterView& view) {
 std::string CertificateNameFor(const ClusterView& view, const std::string& host) {
   const auto* const own = view.records().Find<Certificate>({host});
   if (own != nullptr && own->source == Certificate::Source::kUser) return host;
-  const std::string wildcard = "*." + host.substr(host.find('.') + 1);
-  return view.records().Find<Certificate>({wildcard}) != nullptr ? wildcard : host;
+  const std::string wildcard = WildcardOver(host);
+  const auto* const wider = view.records().Find<Certificate>({wildcard});
+  return wider != nullptr && wider->source == Certificate::Source::kUser ? wildcard : host;
 }
 
 const PortClaim* ClaimOfWebPorts(const ClusterView& view) {
@@ -158,7 +159,7 @@ std::optional<std::string> ProbeIdOf(const Route& route, const Task& task) {
   if (!task.allocation || !task.status || !task.status->ready()) return std::nullopt;
   const std::vector<RouteSpec>& routes = task.allocation->spec->routes;
   const auto own = std::ranges::find(routes, route.spec.name(), &RouteSpec::name);
-  if (own == routes.end()) return std::nullopt;
+  if (own == routes.end() || own->redirect || route.spec.redirect) return std::nullopt;
   return HexDigest(absl::StrCat(task.allocation->id.str(), ":", own->port)).substr(0, kDigits);
 }
 

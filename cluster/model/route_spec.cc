@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "base/ip_address.h"
 #include "base/view.h"
 #include "cluster/model/codec.h"
@@ -29,14 +30,6 @@ bool IsRoutePath(std::string path) {
          !absl::StrContains(path, "/../");
 }
 
-bool IsAddressRange(const std::string& text) {
-  const std::vector<std::string> parts = absl::StrSplit(text, absl::MaxSplits('/', 1));
-  const auto bits = BitsOfIpAddress(parts[0]);
-  uint32_t prefix = 0;
-  return IsMadeOf(text, ".:/") && bits &&
-         (parts.size() == 1 || (absl::SimpleAtoi(parts[1], &prefix) && prefix <= *bits));
-}
-
 // The proxy computes the hash for each request, so a costly one would stall all routes.
 bool IsCheapHash(const std::string& hash) {
   const std::vector<std::string> parts = absl::StrSplit(hash, '$');
@@ -46,6 +39,26 @@ bool IsCheapHash(const std::string& hash) {
   int cost = 0;
   return (parts[1] == "2a" || parts[1] == "2b" || parts[1] == "2y") && parts[2].size() == 2 &&
          absl::SimpleAtoi(parts[2], &cost) && cost >= 4 && cost <= 8 && parts[3].size() == 53;
+}
+
+void NormalizeHost(std::string* host) {
+  *host = absl::AsciiStrToLower(absl::StripAsciiWhitespace(*host));
+  if (host->ends_with('.')) host->pop_back();
+}
+
+std::optional<std::string> FaultOfDestination(const RouteSpec& route) {
+  if (!route.redirect) {
+    if (route.port >= 1 && route.port <= 65535) return std::nullopt;
+    return "the container's port must be from 1 to 65535";
+  }
+  if (route.port != 0 || route.protocol == RouteSpec::Protocol::kGrpc)
+    return "a redirect reaches no container, so it cannot have a port or the protocol grpc";
+  const std::optional<RedirectTarget> target = RedirectTargetOf(route);
+  if (target && IsDomainName(target->host) && IsRoutePath(target->path) &&
+      !target->path.ends_with('*'))
+    return std::nullopt;
+  return "redirect must be a name such as example.com, or a URL such as https://example.com/shop "
+         "without a port or a query";
 }
 
 }  // namespace
@@ -63,6 +76,7 @@ void Describe(Fields<RouteSpec>& field) {
   field("strip_path", &RouteSpec::strip_path);
   field("allow", &RouteSpec::allow);
   field("users", &RouteSpec::users);
+  field("redirect", &RouteSpec::redirect);
 }
 
 void Describe(Fields<CanarySpec>& field) {
@@ -72,10 +86,43 @@ void Describe(Fields<CanarySpec>& field) {
 }
 
 void Normalize(RouteSpec* route) {
-  route->host = absl::AsciiStrToLower(absl::StripAsciiWhitespace(route->host));
-  if (route->host.ends_with('.')) route->host.pop_back();
+  NormalizeHost(&route->host);
   if (route->path.ends_with("/*")) route->path.pop_back();
   if (route->path.ends_with('/')) route->path.pop_back();
+  if (route->redirect && !absl::StrContains(*route->redirect, "://"))
+    route->redirect->insert(0, route->uses_tls() ? "https://" : "http://");
+  std::optional<RedirectTarget> target = RedirectTargetOf(*route);
+  if (!target) return;
+  NormalizeHost(&target->host);
+  if (target->path.ends_with('/')) target->path.pop_back();
+  route->redirect =
+      absl::StrCat(target->uses_tls ? "https://" : "http://", target->host, target->path);
+}
+
+std::optional<RedirectTarget> RedirectTargetOf(const RouteSpec& route) {
+  if (!route.redirect) return std::nullopt;
+  absl::string_view rest = *route.redirect;
+  const bool uses_tls = absl::ConsumePrefix(&rest, "https://");
+  if (!uses_tls && !absl::ConsumePrefix(&rest, "http://")) return std::nullopt;
+  const size_t slash = std::min(rest.find('/'), rest.size());
+  return RedirectTarget{uses_tls, std::string(rest.substr(0, slash)),
+                        std::string(rest.substr(slash))};
+}
+
+bool IsAddressRange(const std::string& text) {
+  const std::vector<std::string> parts = absl::StrSplit(text, absl::MaxSplits('/', 1));
+  const auto bits = BitsOfIpAddress(parts[0]);
+  uint32_t prefix = 0;
+  return IsMadeOf(text, ".:/") && bits &&
+         (parts.size() == 1 || (absl::SimpleAtoi(parts[1], &prefix) && prefix <= *bits));
+}
+
+bool IsRouteHost(std::string_view host) {
+  return host.size() <= 253 && IsDomainName(host.substr(host.starts_with("*.") ? 2 : 0));
+}
+
+std::string WildcardOver(std::string_view host) {
+  return "*." + std::string(host.substr(host.find('.') + 1));
 }
 
 bool IsDomainName(std::string_view name) {
@@ -95,15 +142,15 @@ bool IsPrivateName(std::string_view name) {
 }
 
 std::optional<std::string> FaultOf(const RouteSpec& route) {
-  if (!IsDomainName(route.host)) {
+  if (!IsRouteHost(route.host)) {
     return absl::StrCat(
         "'", route.host,
-        "' is not a name such as shop.example.com; wildcards and IP "
+        "' is not a name such as shop.example.com or *.example.com; IP "
         "addresses are not supported, and an international name needs its xn-- form");
   }
   if (!IsRoutePath(route.path))
     return "the path must begin with /, and consist of letters, digits and / - _ . ~";
-  if (route.port < 1 || route.port > 65535) return "the container's port must be from 1 to 65535";
+  if (auto fault = FaultOfDestination(route)) return fault;
   if (route.strip_path && route.path.empty()) return "strip_path needs a path";
   for (const std::string& range : route.allow) {
     if (!IsAddressRange(range))

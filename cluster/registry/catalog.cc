@@ -23,7 +23,9 @@ std::optional<model::PortId> ListedPortOf(const model::ServiceSpec& spec) {
     if (spec.listing.port.value_or(port.target) == port.target) return TargetOf(port);
   }
   if (spec.listing.port) return model::PortId{*spec.listing.port, "tcp"};
-  if (!spec.routes.empty()) return model::PortId{spec.routes[0].port, "tcp"};
+  for (const model::RouteSpec& route : spec.routes) {
+    if (!route.redirect) return model::PortId{route.port, "tcp"};
+  }
   int64_t number = 0;
   const std::string exposed = spec.expose.empty() ? "" : spec.expose[0];
   if (!absl::SimpleAtoi(exposed.substr(0, exposed.find_first_of("/-")), &number)) return {};

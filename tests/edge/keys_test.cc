@@ -35,9 +35,35 @@ TEST(EdgeKeysTest, TextThatHaproxyWouldInterpretIsRefusedWithItsLine) {
                 HasSubstr("compose.yaml:2: services.web.x-ports: "))
         << keys;
   }
-  for (const char* host : {"a b.example", "*.a.example", "10.0.0.1", "shop", ""}) {
+  for (const char* host :
+       {"a b.example", "*a.example", "a.*.example", "*.example", "10.0.0.1", "shop", ""}) {
     EXPECT_THAT(RoutesOf(std::string("x-ports: ['") + host + ":81']"), HasSubstr("is not a name"))
         << host;
+  }
+}
+
+TEST(EdgeKeysTest, ARouteMayHaveAWildcard) {
+  EXPECT_EQ(RoutesOf("x-ports: ['*.A.example:81']"),
+            R"([{"host":"*.a.example","port":81,"protocol":"https"}])");
+}
+
+TEST(EdgeKeysTest, ARedirectHasTheSchemeOfItsRouteUnlessItNamesOne) {
+  for (const auto& [keys, url] :
+       {std::pair("redirect: A.example./", "https://a.example"),
+        {"redirect: a.example/Shop/, protocol: http", "http://a.example/Shop"},
+        {"redirect: 'http://a.example'", "http://a.example"}}) {
+    EXPECT_THAT(RoutesOf(std::string("x-ports: [{host: www.a.example, ") + keys + "}]"),
+                HasSubstr(std::string(R"("redirect":")") + url + "\""));
+  }
+}
+
+TEST(EdgeKeysTest, AWrongRedirectIsRefused) {
+  for (const char* value : {"''", "true", "'*.a.example'", "'ftp://a.example'", "'a.example:8443'",
+                            "'a.example/?b'", "'a.example/%[src]'", "'a.example if TRUE'",
+                            "a.example, port: 81", "a.example, protocol: grpc", "[a.example]"}) {
+    EXPECT_THAT(RoutesOf(std::string("x-ports: [{host: www.a.example, redirect: ") + value + "}]"),
+                HasSubstr("redirect "))
+        << value;
   }
 }
 

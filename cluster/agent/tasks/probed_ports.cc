@@ -20,7 +20,9 @@ ProbedPorts PortsToProbe(const model::ServiceSpec& spec) {
   for (const model::PortSpec& port : spec.ports) {
     if (port.protocol == "tcp" && port.target != 0) all.insert(port.target);
   }
-  for (const model::RouteSpec& route : spec.routes) all.insert(route.port);
+  for (const model::RouteSpec& route : spec.routes) {
+    if (!route.redirect) all.insert(route.port);
+  }
   ProbedPorts ports{.required = !all.empty()};
   for (const std::string& text : spec.expose) {
     const auto port = model::PortId::Parse(text);

@@ -75,6 +75,7 @@ void Describe(Fields<HostInfo>& field) {
   field("cpus", &HostInfo::cpus, kAlways);
   field("memory", &HostInfo::memory, kAlways);
   field("version", &HostInfo::version);
+  field("role", &HostInfo::role);
   field("clock_ahead_ms", &HostInfo::clock_ahead);
   field("engine", &HostInfo::engine);
   field("held_ports", &HostInfo::held_ports);

@@ -85,6 +85,7 @@ struct HostInfo {
   int64_t memory = 0;  // bytes
   std::optional<EngineFacts> engine = {};
   std::string version = {};
+  std::string role = {};   // "manager" or "worker", as in Swarm. An older agent reports none.
   Millis clock_ahead = 0;  // Compared with the store's members.
   std::vector<HeldPort> held_ports = {};
   // The names of the volumes of compose projects, and of the project directories, on its disk.

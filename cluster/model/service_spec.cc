@@ -54,6 +54,7 @@ void VisitServiceFields(const Visitor& field) {
   field(&ServiceSpec::templates, kInHash | kInRuns, "templates");
   field(&ServiceSpec::neighbours, kInHash | kInRuns, "neighbours");
   field(&ServiceSpec::create_only, kInHash, "create_only");
+  field(&ServiceSpec::swarm, kInHash | kInRuns, "swarm");
   field(&ServiceSpec::all_keys, kInHash | kInRuns, "all_keys");
 }
 

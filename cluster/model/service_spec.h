@@ -76,6 +76,11 @@ struct ServiceSpec {
   NeighbourSpec neighbours = {};
   bool create_only = false;
 
+  // Set by `kvctl up --swarm`: templates are expanded, and a container that exits or turns
+  // unhealthy is replaced. It is false only after a user has ended that, which tells such a release
+  // from one whose client has dropped the field.
+  std::optional<bool> swarm = {};
+
   // Release 8a4b631 stored `annotations`, device reservations, the job modes and the timing of
   // restarts without applying them. They take effect only if a deployment has set this flag.
   bool all_keys = false;
@@ -115,6 +120,11 @@ inline bool RunsToCompletion(const ServiceSpec& spec) {
   return spec.all_keys && (spec.deploy.mode == DeploySpec::Mode::kReplicatedJob ||
                            spec.deploy.mode == DeploySpec::Mode::kGlobalJob);
 }
+
+// The name in HostInfo::features of an agent that knows ServiceSpec::swarm.
+inline constexpr char kSwarmFeature[] = "swarm";
+
+inline bool FollowsSwarm(const ServiceSpec& spec) { return spec.swarm.value_or(false); }
 
 inline int64_t ReplicasOf(const ServiceSpec& spec) { return spec.deploy.replicas.value_or(1); }
 

@@ -48,7 +48,11 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
   }
   // The other keys that the flag enables are part of the hash themselves.
   container.all_keys = RunsToCompletion(spec);
-  for (MountSpec& mount : container.mounts) mount.bind.create_host_path = false;
+  for (MountSpec& mount : container.mounts) {
+    mount.bind.create_host_path = false;
+    // Release d3e5289 stored this key without reading it.
+    if (mount.type != MountType::kImage) mount.image = {};
+  }
   for (auto& [name, attachment] : container.networks) attachment.gw_priority = 0;
   JsonValue parts = JsonValue::Array();
   parts.items.push_back(Encode(container, Style::kKnownOnly));
@@ -63,6 +67,24 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
   parts.items.push_back(Encode(volumes, Style::kKnownOnly));
   SortFields(&parts);
   return HashOfLines({&parts});
+}
+
+std::string ConfigHash(ServiceSpec spec, const ApplicationSpec& application) {
+  spec.pinned.reset();
+  spec.all_keys = false;
+  if (spec.deploy.restart_policy) spec.restart.reset();
+  for (PortSpec& port : spec.ports) {
+    port.assigned.reset();
+    port.beside_dns = false;
+  }
+  for (MountSpec& mount : spec.mounts) {
+    mount.image.pinned.reset();
+    mount.volume.distinct = false;
+    if (mount.type == MountType::kFile || mount.type == MountType::kTree ||
+        mount.type == MountType::kData)
+      mount = {.type = MountType::kFile, .target = mount.target, .read_only = mount.read_only};
+  }
+  return ContainerHash(spec, application);
 }
 
 std::string DocumentHash(const Shared<ServiceSpec>& spec, const ApplicationSpec& application) {

@@ -15,4 +15,8 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
 // effect, and misses `deploy.restart_policy`. Running containers carry it, so it must never change.
 std::string DocumentHash(const Shared<ServiceSpec>& spec, const ApplicationSpec& application);
 
+// The hash that `config --hash` prints, and that a container has as Docker Compose's label. It
+// omits all that a deployment adds to the compose file: pins, assigned ports and the files' content.
+std::string ConfigHash(ServiceSpec spec, const ApplicationSpec& application);
+
 }  // namespace keelson::model

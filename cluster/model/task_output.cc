@@ -10,10 +10,19 @@
 #include "cluster/model/keys.h"
 
 namespace keelson::model {
+namespace {
+
+bool HasStopResults(const TaskStatus& status) {
+  return status.pre_stop_output || status.pre_stop_failure;
+}
+
+}  // namespace
 
 void Describe(Fields<TaskOutput>& field) {
   field("message", &TaskOutput::message);
   field("warning", &TaskOutput::warning);
+  field("pre_stop_output", &TaskOutput::pre_stop_output);
+  field("pre_stop_failure", &TaskOutput::pre_stop_failure);
 }
 
 RecordName OutputNameOf(const AppId& app, const TaskId& task) {
@@ -38,20 +47,27 @@ std::string WithoutOutput(const std::string& message) {
   };
   end_after("the health check fails: ", 0);
   end_after("post_start \"", 0);
+  end_after("pre_stop \"", 0);
   end_after(": ", message.find(" exited with code "));
   return end < message.size() ? message.substr(0, end) + "..." : message;
 }
 
 std::optional<TaskOutput> TakeOutput(TaskStatus* status) {
-  TaskOutput output{status->message, status->warning};
+  TaskOutput output{status->message, status->warning, status->pre_stop_output,
+                    status->pre_stop_failure};
+  if (status->pre_stop_output) status->pre_stop_output = "...";
+  if (status->pre_stop_failure) status->pre_stop_failure = WithoutOutput(*status->pre_stop_failure);
   status->message = WithoutOutput(status->message);
   if (status->warning) status->warning = WithoutOutput(*status->warning);
-  if (status->message == output.message && status->warning == output.warning) return std::nullopt;
+  if (status->message == output.message && status->warning == output.warning &&
+      !HasStopResults(*status))
+    return std::nullopt;
   return output;
 }
 
 void RestoreOutput(const RecordTables& records, const TaskId& task, TaskStatus* status) {
-  if (!status->slot || (status->message.empty() && !status->warning)) return;
+  if (!status->slot || (status->message.empty() && !status->warning && !HasStopResults(*status)))
+    return;
   const auto* const output = records.Find<TaskOutput>(OutputNameOf(status->slot->app(), task));
   if (output == nullptr) return;
   const auto restore = [](const std::string& whole, std::string& text) {
@@ -61,6 +77,9 @@ void RestoreOutput(const RecordTables& records, const TaskId& task, TaskStatus* 
   };
   restore(output->message, status->message);
   if (output->warning && status->warning) restore(*output->warning, *status->warning);
+  if (output->pre_stop_failure && status->pre_stop_failure)
+    restore(*output->pre_stop_failure, *status->pre_stop_failure);
+  if (status->pre_stop_output) status->pre_stop_output = output->pre_stop_output;
 }
 
 }  // namespace keelson::model

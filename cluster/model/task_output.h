@@ -18,6 +18,8 @@ struct TaskOutput {
   // The whole texts of the status.
   std::string message = {};
   std::optional<std::string> warning = {};
+  std::optional<std::string> pre_stop_output = {};
+  std::optional<std::string> pre_stop_failure = {};
 };
 void Describe(Fields<TaskOutput>& field);
 

@@ -59,6 +59,12 @@ struct BuildOutput {
 struct ImageBuilt {
   std::string service = {};
   std::string image = {};
+  bool is_for_deployment = false;  // Otherwise the image itself is the command's result.
+};
+
+// A registry has been asked for the image, and its hosts have got it.
+struct ImagePulled {
+  std::string image = {};
 };
 
 // Files or images are being transferred. TransferEnded follows, also after a failure.
@@ -159,8 +165,8 @@ struct VolumeRemoval {
 
 using Progress =
     std::variant<UnreadableRecord, KeyIgnored, ImageNotice, ImageChanged, ImagesNotPinned,
-                 BuildOutput, ImageBuilt, TransferProgress, TransferEnded, TakenOver, DataNotice,
-                 TaskChanged, HostTrouble, ServiceWaiting, FailedTaskOutput, JobWaiting,
+                 BuildOutput, ImageBuilt, ImagePulled, TransferProgress, TransferEnded, TakenOver,
+                 DataNotice, TaskChanged, HostTrouble, ServiceWaiting, FailedTaskOutput, JobWaiting,
                  DrainProgress, TaskMoved, VolumeRemoval>;
 
 }  // namespace keelson::control

@@ -122,7 +122,14 @@ struct ProgressVisitor {
   }
   void operator()(const control::BuildOutput& event) const { err << event.text; }
   void operator()(const control::ImageBuilt& event) const {
-    ResultStream(invocation) << event.service << ": " << event.image << " is built\n";
+    if (invocation.is_compose()) {
+      err << " Image " << event.image << " Built\n";
+    } else if (!event.is_for_deployment) {
+      ResultStream(invocation) << event.service << ": " << event.image << " is built\n";
+    }
+  }
+  void operator()(const control::ImagePulled& event) const {
+    if (invocation.is_compose()) err << " Image " << event.image << " Pulled\n";
   }
   void operator()(const control::TransferProgress& event) const {
     if (!transfer) transfer.emplace(invocation, ProgressLine::Unit::kBytes);
@@ -188,7 +195,8 @@ bool IsSilenced(const ParsedFlags& flags, const control::Progress& event) {
     return quiet || flags.IsOn("quiet-build");
   if (std::holds_alternative<control::TransferProgress>(event))
     return quiet || flags.IsOn("quiet-pull");
-  return quiet && (std::holds_alternative<control::TaskChanged>(event) ||
+  return quiet && (std::holds_alternative<control::ImagePulled>(event) ||
+                   std::holds_alternative<control::TaskChanged>(event) ||
                    std::holds_alternative<control::ServiceWaiting>(event) ||
                    std::holds_alternative<control::JobWaiting>(event));
 }

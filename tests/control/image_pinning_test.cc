@@ -1,7 +1,11 @@
 // Which image, and which of its platforms, a deployment stores.
+#include "absl/strings/str_replace.h"
 #include "cluster/control/apps/removal.h"
+#include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/plan.h"
+#include "cluster/control/images/image_survey.h"
 #include "cluster/control/images/images.h"
+#include "cluster/model/keys.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -214,10 +218,9 @@ TEST_F(ImagePinningTest, AFirstReleaseIsStoredBeforeTheHostsCopyItsImage) {
   workstation_.result = {.reference = ImageId('1')};
   DeployRequest request{.package = Web("shop-web", 2)};
   request.package.builds = {{.service = "web", .image = "shop-web"}};
-  const absl::Status status = Await(Deploy(context_, request)).status();
-  EXPECT_THAT(std::string(status.message()),
-              StartsWith("h1: no space left\nThe release is stored"));
-  EXPECT_EQ(client::OutcomeOf(status), client::Outcome::kUnknown);
+  EXPECT_EQ(Await(Deploy(context_, request)).status(), absl::OkStatus());
+  EXPECT_THAT(Reported<ImageNotice>(),
+              Contains(Field(&ImageNotice::detail, HasSubstr("h1: no space left"))));
   EXPECT_NE(StoredRelease(1), "none");
 }
 
@@ -266,6 +269,67 @@ TEST_F(ImagePinningTest, AContainerThatRunsInAnEmulatorStaysUntilItsServiceChang
   Up(Web("good:1"));
   EXPECT_THAT(StoredRelease(1), Not(HasSubstr("image_platforms")));
   EXPECT_EQ(StoredRelease(2), "none");
+}
+
+class SharedBuildTest : public ImagePinningTest {
+ protected:
+  // "web" builds good:1, of which the registry has an older image. "a" and "z" only use it.
+  DeployRequest Request() {
+    workstation_.result = {.reference = ImageId('1')};
+    DeployRequest request{.package = Shop(R"("a":{"image":"docker.io/library/good:1"},)"
+                                          R"("web":{"image":"good:1"},"z":{"image":"good:2"})")};
+    request.package.builds = {{.service = "web", .image = "good:1", .spec = {.tags = {"good:2"}}}};
+    request.images.rebuild = true;
+    return request;
+  }
+  std::string PinOf(const std::string& service) {
+    return ImageOf(*Value(ReadApplication(context_, shop_))
+                        .DesiredRelease()
+                        ->application.services.at(service));
+  }
+  int64_t Builds() const {
+    return std::ranges::count_if(workstation_.calls,
+                                 [](const auto& call) { return call.starts_with("build"); });
+  }
+};
+
+TEST_F(SharedBuildTest, EachServiceWithANameOfTheBuildGetsItsImage) {
+  Value(Deploy(context_, Request()));
+  for (const char* const service : {"a", "web", "z"}) EXPECT_EQ(PinOf(service), ImageId('1'));
+  EXPECT_EQ(Builds(), 1);
+}
+
+TEST_F(SharedBuildTest, AServiceThatIsDeployedAloneGetsTheLastBuildWithoutAnotherOne) {
+  DeployRequest request = Request();
+  Value(BuildImages(context_, {.builds = request.package.builds}));
+  request.services = {"z"};
+  Value(Deploy(context_, request));
+  EXPECT_EQ(PinOf("z"), ImageId('1'));
+  EXPECT_EQ(Builds(), 1);
+}
+
+TEST_F(ImagePinningTest, OnMixedHostsAnImageWithoutAListedPlatformIsInspected) {
+  model::ClusterView view = Value(ReadCluster(context_));
+  const api::HostAddress host{.name = "h1"};
+  agents_.images["h1"]["good@sha256:1"] = {.id = ImageId('1'), .platform = "linux/arm64"};
+  EXPECT_THAT(Value(LearnPlatforms(agents_, view, host, "good@sha256:1")), IsEmpty());
+  const std::string key = model::InfoKey("h2");
+  const std::string info = absl::StrReplaceAll(Stored(key), {{"x86_64", "aarch64"}});
+  ASSERT_TRUE(view.Apply(key, &info, view.revision() + 1).ok());
+  EXPECT_THAT(Value(LearnPlatforms(agents_, view, host, "good@sha256:1")),
+              ElementsAre("linux/arm64"));
+}
+
+TEST_F(ImagePinningTest, APullFollowsLatestAndIgnoresTheAgeOfAnImage) {
+  agents_.registry["good"] = "good@sha256:1";
+  const compose::Package package = Shop(
+      R"("a":{"image":"good","pull_policy":"missing"},"b":{"image":"good:1","pull_policy":"daily"},)"
+      R"("c":{"image":"good:2","pull_policy":"missing"})");
+  Up(package);
+  std::vector<bool> asked;
+  for (const PulledImage& image : Value(PullImages(context_, {.package = package})))
+    asked.push_back(image.is_from_registry);
+  EXPECT_THAT(asked, ElementsAre(true, true, false));
 }
 
 }  // namespace

@@ -111,8 +111,21 @@ class ImagePinner {
     co_return absl::FailedPreconditionError(absl::StrJoin(failures, "\n"));
   }
 
+  void ReportPulls() const {
+    std::set<std::string> names;
+    for (const ServiceImage& one : services_) {
+      if (IsPulled(one) && names.insert(one.request.image).second)
+        context_.Report(ImagePulled{one.request.image});
+    }
+  }
+
  private:
   using Action = ImageChoice::Action;
+
+  static bool IsPulled(const ServiceImage& one) {
+    return one.choice.action == Action::kUse && one.facts.registry &&
+           one.facts.registry->reference == one.choice.image.reference;
+  }
 
   static bool KeepsImage(const ServiceImage& one) {
     const PullPolicy::Kind policy = one.request.policy.kind;
@@ -175,11 +188,23 @@ class ImagePinner {
         one.facts.registry = resolved.at(one.request.image);
         one.choice = ChooseImage(one.request, one.facts, context_.now());
       }
+      if (one.choice.action == Action::kUse && one.facts.registry)
+        KEELSON_AWAIT(CompletePlatforms(one));
       if (one.choice.action == Action::kUse) Pin(one, one.choice.image, &spec);
       fails |= one.choice.action == Action::kFail;
     }
     if (dry_run_ || fails || absl::c_none_of(services_, IsFromWorkstation)) co_return Done();
     KEELSON_AWAIT(PrefetchImages(context_, view_, app_, spec));
+    co_return Done();
+  }
+
+  // If this fails, the delivery reports why the image cannot be pulled.
+  Future<Done> CompletePlatforms(ServiceImage& one) {
+    KnownImage& image = one.choice.image;
+    if (dry_run_ || !image.platforms.empty() || !IsPulled(one)) co_return Done();
+    KEELSON_AWAIT_VALUE(platforms, LearnPlatforms(**context_.agents, view_,
+                                                  hosts_.responding.front(), image.reference));
+    image.platforms = std::move(platforms);
     co_return Done();
   }
 
@@ -343,6 +368,7 @@ Future<Done> PinImages(const Context& context, const model::ClusterView& view, P
   KEELSON_AWAIT_RESULT(delivered,
                        DeliverImages(context, view, app, package->application, request.delivery));
   if (!delivered.ok()) co_return AsImageFailure(delivered.status());
+  pinner.ReportPulls();
   co_return Done();
 }
 
@@ -352,10 +378,10 @@ Future<Done> DeliverRemainingImages(const Context& context, const model::Cluster
   KEELSON_AWAIT_RESULT(delivered,
                        DeliverImages(context, view, spec.name, spec, Delivery::kRemaining));
   if (delivered.ok()) co_return Done();
-  const absl::Status status = absl::FailedPreconditionError(
-      absl::StrCat(delivered.status().message(), "\nThe release is stored, and its hosts keep ",
-                   "trying to get the image; `kvctl ps` shows their progress."));
-  co_return client::WithOutcome(status, client::Outcome::kUnknown);
+  const std::string warning = absl::StrCat(
+      "are not yet on all hosts, which keep trying to get them: ", delivered.status().message());
+  context.Report(ImageNotice{ImageNotice::Kind::kWarning, spec.name.str(), "images", warning});
+  co_return Done();
 }
 
 }  // namespace keelson::control

@@ -37,6 +37,7 @@ Future<Done> PinImages(const Context& context, const model::ClusterView& view, P
                        compose::Package* package);
 
 // Completes a run of PinImages with Delivery::kFromRegistries, after the release has been stored.
+// A failed copy is only a warning: the host tries again, and the rollout shows the result.
 // REQUIRES: `view` and `spec` outlive the future.
 Future<Done> DeliverRemainingImages(const Context& context, const model::ClusterView& view,
                                     const model::ApplicationSpec& spec);

@@ -19,6 +19,7 @@ Future<KnownImage> ImagePublisher::BuildAndUpload(const PublishRequest& request)
   if (!request.built) {
     const BuildOptions options;
     KEELSON_AWAIT_OK(builder_.Build(*request.build, options));
+    context_.Report(ImageBuilt{request.build->service, request.name, /*is_for_deployment=*/true});
     const std::string first = builder_.FirstNameOf(request.build->image);
     if (!inspected_.contains(first)) {
       KEELSON_AWAIT_VALUE(built, context_.workstation->InspectImage(request.name));

@@ -40,6 +40,15 @@ Future<ImagesByName> SurveyHost(Agents& agents, api::HostAddress host,
   co_return std::move(images);
 }
 
+std::set<std::string> PlatformsOfLiveHosts(const model::ClusterView& view) {
+  std::set<std::string> platforms;
+  for (const auto& [name, host] : view.hosts()) {
+    if (host.live && host.info && host.info->engine)
+      platforms.insert(PlatformOf(*host.info->engine));
+  }
+  return platforms;
+}
+
 int64_t FirstReleaseWith(const model::AppView& app, const std::string& reference) {
   const auto has_it = [&reference](const auto& one) { return one.second->pinned == reference; };
   for (const auto& [number, release] : app.releases) {
@@ -161,13 +170,20 @@ std::optional<ReleasedImage> FindReleasedImage(const model::ClusterView& view, c
 }
 
 std::optional<std::string> CommonPlatform(const model::ClusterView& view) {
-  std::set<std::string> platforms;
-  for (const auto& [name, host] : view.hosts()) {
-    if (!host.live || !host.info || !host.info->engine) continue;
-    platforms.insert(PlatformOf(*host.info->engine));
-  }
+  const std::set<std::string> platforms = PlatformsOfLiveHosts(view);
   if (platforms.size() != 1) return std::nullopt;
   return *platforms.begin();
+}
+
+Future<model::StringList> LearnPlatforms(Agents& agents, const model::ClusterView& view,
+                                         api::HostAddress host, std::string reference) {
+  model::StringList platforms;
+  if (PlatformsOfLiveHosts(view).size() < 2) co_return platforms;
+  const TransferCallback wait = [](int64_t /*done*/, int64_t /*total*/) {};
+  KEELSON_AWAIT_OK(agents.PullImage(host, reference, "", wait));
+  KEELSON_AWAIT_VALUE(found, agents.InspectImage(host, reference));
+  if (!found.platform.empty()) platforms.push_back(found.platform);
+  co_return platforms;
 }
 
 bool RunsOnAllHosts(const model::ClusterView& view, const model::StringList& platforms) {

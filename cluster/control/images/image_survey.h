@@ -59,6 +59,12 @@ std::optional<ReleasedImage> FindReleasedImage(const model::ClusterView& view, c
 // Returns "linux/amd64", for example, if all live hosts have the same platform.
 std::optional<std::string> CommonPlatform(const model::ClusterView& view);
 
+// A registry does not list the platform of an image in the OCI format that has no index. If the
+// hosts differ, this function has `host` pull such an image, and returns its platform. Otherwise it
+// returns none. REQUIRES: `view` outlives the future.
+Future<model::StringList> LearnPlatforms(Agents& agents, const model::ClusterView& view,
+                                         api::HostAddress host, std::string reference);
+
 // Whether every host of the cluster, lost or not, runs an image with these platforms.
 bool RunsOnAllHosts(const model::ClusterView& view, const model::StringList& platforms);
 

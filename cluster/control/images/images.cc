@@ -1,5 +1,6 @@
 #include "cluster/control/images/images.h"
 
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -13,12 +14,32 @@
 #include "cluster/control/images/image_pinning.h"
 #include "cluster/control/images/image_survey.h"
 #include "cluster/control/images/image_tags.h"
+#include "cluster/control/images/service_image.h"
+#include "cluster/drivers/engine/image_name.h"
 
 namespace keelson::control {
 namespace {
 
 bool IsSelected(const std::vector<std::string>& selection, const std::string& service) {
   return selection.empty() || absl::c_linear_search(selection, service);
+}
+
+bool IsOnlyBuilt(const compose::Package& package, const std::string& service) {
+  const model::ApplicationSpec& application = package.application;
+  const compose::Build* const build = BuildOf(package, service);
+  const std::string& builder = build != nullptr ? build->service : service;
+  const model::ServiceSpec& spec = *application.services.at(builder);
+  return spec.image == DefaultImageName(application.name, builder) || spec.pull_policy == "build";
+}
+
+// As in Compose, an explicit pull ignores the age of an image, and always follows `latest`.
+model::ServiceSpec WithPolicyOfPull(model::ServiceSpec spec) {
+  const auto policy = ParsePullPolicy(spec.pull_policy);
+  const bool is_latest = engine::ReadImageName(spec.image).tag == "latest";
+  if (policy.ok() && (policy->kind == PullPolicy::Kind::kAlways ||
+                      (policy->kind == PullPolicy::Kind::kMissing && is_latest)))
+    spec.pull_policy = "always";
+  return spec;
 }
 
 Future<Done> BuildOneImage(const Context& context, ImageBuilder& builder,
@@ -37,21 +58,29 @@ Future<Done> BuildOneImage(const Context& context, ImageBuilder& builder,
 
 Future<std::vector<PulledImage>> PullImages(const Context& context, PullRequest request) {
   KEELSON_AWAIT_VALUE(view, ReadCluster(context));
-  const model::ApplicationSpec& application = request.package.application;
+  model::ApplicationSpec& application = request.package.application;
   PinRequest pin{.options = {.pull_policy = request.policy,
                              .may_build = false,
                              .may_assume_unchanged = false}};
   for (const auto& [name, spec] : application.services) {
-    const bool is_only_built =
-        spec->image == DefaultImageName(application.name, name) || spec->pull_policy == "build";
-    if (IsSelected(request.services, name) && !is_only_built) pin.services.push_back(name);
+    if (IsSelected(request.services, name) && !IsOnlyBuilt(request.package, name))
+      pin.services.push_back(name);
   }
+  for (auto& [name, spec] : application.services) spec = WithPolicyOfPull(*spec);
   std::vector<PulledImage> pulled;
   if (pin.services.empty()) co_return pulled;
-  KEELSON_AWAIT_OK(PinImages(context, view, pin, &request.package));
+  std::set<std::string> from_registries;
+  Context observed = context;
+  observed.on_progress = [&](const Progress& progress) {
+    if (const auto* const one = std::get_if<ImagePulled>(&progress))
+      from_registries.insert(one->image);
+    context.Report(progress);
+  };
+  KEELSON_AWAIT_OK(PinImages(observed, view, pin, &request.package));
   KEELSON_AWAIT_OK(TagPulledImages(context, application, CurrentRelease(view, application.name)));
   for (const std::string& name : pin.services) {
-    pulled.push_back({name, model::ImageOf(*application.services.at(name))});
+    const model::ServiceSpec& spec = *application.services.at(name);
+    pulled.push_back({name, model::ImageOf(spec), from_registries.contains(spec.image)});
   }
   co_return pulled;
 }

@@ -19,7 +19,8 @@ struct PullRequest {
 
 struct PulledImage {
   std::string service = {};
-  std::string reference = {};  // the plain name if the image could not be pinned
+  std::string reference = {};     // the plain name if the image could not be pinned
+  bool is_from_registry = false;  // Otherwise the policy has kept the image that the cluster has.
 };
 
 // Delivers images from registries to the hosts that would run them, and changes no application.

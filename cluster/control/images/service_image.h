@@ -17,6 +17,10 @@ struct ServiceImage {
   ImageChoice choice = {};
 };
 
+// Returns the build that yields the image of `service`: its own, or that of another service whose
+// `image` or `build.tags` have the same name. Returns null if there is none.
+const compose::Build* BuildOf(const compose::Package& package, const std::string& service);
+
 // The results point into `package`, and have no facts and no choice yet.
 absl::StatusOr<std::vector<ServiceImage>> UnpinnedServices(const PinRequest& request,
                                                            const compose::Package& package);

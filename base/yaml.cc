@@ -38,6 +38,7 @@ struct Written {
   Shape shape = Shape::kScalar;
   bool plain = false;  // a scalar without quotes
   bool whole = true;   // its end was read
+  bool has_anchor = false;
   std::string text = {};
   std::string tag = {};
   int line = 0;
@@ -90,6 +91,7 @@ class Composer {
   absl::StatusOr<size_t> Add(Written node, const std::string& anchor) {
     if (nodes_.size() >= kMaxNodes) return BadLine(node.line, "the file has too many values");
     const size_t number = nodes_.size();
+    node.has_anchor = !anchor.empty();
     nodes_.push_back(std::move(node));
     if (!anchor.empty()) anchors_[anchor] = number;
     Place(number);
@@ -134,7 +136,7 @@ class Expander {
     if (++count_ > kMaxNodes || bytes_ > kMaxBytes || depth > kMaxDepth) {
       return BadLine(written.line, "the file is too large after its aliases are expanded");
     }
-    YamlNode node{.file = file_, .line = written.line};
+    YamlNode node{.file = file_, .line = written.line, .has_anchor = written.has_anchor};
     absl::Status status = absl::OkStatus();
     if (written.shape == Written::Shape::kScalar) {
       status = TakeScalar(written, &node);

@@ -16,10 +16,11 @@ struct YamlNode {
   using Members = std::vector<std::pair<std::string, YamlNode>>;
 
   Kind kind = Kind::kNull;
-  std::string text = {};  // of a scalar, as it was written
-  std::string tag = {};   // such as "!reset"; "" for none, and for those of YAML itself
-  int file = 0;           // as ReadYaml was told
-  int line = 0;           // of a member: where its name stands
+  std::string text = {};    // of a scalar, as it was written
+  std::string tag = {};     // such as "!reset"; "" for none, and for those of YAML itself
+  int file = 0;             // as ReadYaml was told
+  int line = 0;             // of a member: where its name stands
+  bool has_anchor = false;  // It is written after &NAME, so other places may refer to it.
   std::vector<YamlNode> items = {};
   Members members = {};
 

@@ -28,7 +28,7 @@ if(KEELSON_WITH_GRPC)
       OpenSSL::SSL PkgConfig::CURL resolv)
   keelson_library(kvctl_compose
     SRCS
-      compose/command_line.cc compose/container_verbs.cc compose/lifecycle_verbs.cc
+      compose/command_line.cc compose/completion.cc compose/container_verbs.cc compose/lifecycle_verbs.cc
       compose/project_verbs.cc compose/records.cc compose/reference.cc compose/verbs.cc
     DEPS kvctl_store)
   keelson_library(kvctl_setup

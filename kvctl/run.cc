@@ -12,6 +12,7 @@
 #include "kvctl/cli/settings.h"
 #include "kvctl/cluster_choice.h"
 #include "kvctl/compose/command_line.h"
+#include "kvctl/compose/completion.h"
 #include "kvctl/compose/reference.h"
 #include "kvctl/habits.h"
 #include "kvctl/help.h"
@@ -160,10 +161,28 @@ ExitCode RunIfUnambiguous(const Command& command, const ParsedFlags& flags, cons
   return RunCommand(command, flags, environment);
 }
 
+ExitCode RunCompose(const Chosen& chosen, Environment environment);
+
+ExitCode CompleteCompose(Chosen chosen, Environment environment) {
+  const auto first = chosen.rest.begin() + static_cast<std::ptrdiff_t>(chosen.position);
+  const ComposeCompletion completion = CompleteComposeLine({first + 1, chosen.rest.end()});
+  for (const std::string& word : completion.candidates) *environment.out << word << "\n";
+  if (completion.listing) {
+    chosen.rest.resize(chosen.position);
+    chosen.rest.insert(chosen.rest.end(), completion.listing->begin(), completion.listing->end());
+    RunCompose(chosen, environment);
+  }
+  // The shell completes file names after ":0", as the values of flags need, but not after ":4".
+  *environment.out << (completion.listing ? ":4\n" : ":0\n");
+  return kOk;
+}
+
 // `chosen` has kvctl's own flags, and then the words after `compose`.
 ExitCode RunCompose(const Chosen& chosen, Environment environment) {
   environment.dialect = Dialect::kCompose;
   const auto first = chosen.rest.begin() + static_cast<std::ptrdiff_t>(chosen.position);
+  if (first != chosen.rest.end() && *first == "__complete")
+    return CompleteCompose(chosen, environment);
   std::vector<std::string> words = FlagsOfComposeVariables(environment);
   words.insert(words.end(), first, chosen.rest.end());
   const auto line = ReadComposeLine(words);

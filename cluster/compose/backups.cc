@@ -53,11 +53,6 @@ class BackupReader {
         ReadVolume(absl::StrCat("volumes.", name, ".", kBackupKey), name, *value);
     }
     if (spec_.application && spec_.application->enabled) CoverUnmounted();
-    for (const auto& [name, service] : project_.model.MembersOf("services")) {
-      if (service.Find(kBackupKey) == nullptr) continue;
-      Remark(absl::StrCat("services.", name, ".", kBackupKey),
-             "put it on a volume, or at the top of the file");
-    }
     const auto has_check = [](const auto& entry) { return !entry.second.check.empty(); };
     if (spec_.drill && absl::c_none_of(spec_.volumes, has_check))
       Wrong("x-backup.drill", "needs a volume with a `check` command");

@@ -10,8 +10,9 @@
 namespace keelson::compose {
 namespace {
 
+// A value with an unresolved variable has no long form.
 void Default(const char* name, const Node& value, Node* map) {
-  if (map->Find(name) == nullptr) map->Set(name, value);
+  if (!map->is_text() && map->Find(name) == nullptr) map->Set(name, value);
 }
 
 void DefaultText(const char* name, const std::string& text, Node* map) {

@@ -17,6 +17,7 @@ class ServiceFiles {
   void Environment(Node* service) {
     const Node* const list = service->Find("env_file");
     if (list == nullptr) return;
+    kind_ = "env file";
     const Node entries = *list;
     service->Remove("env_file");
     const Node* const written = service->Find("environment");
@@ -42,6 +43,7 @@ class ServiceFiles {
   void Labels(Node* service) {
     const Node* const list = service->Find("label_file");
     if (list == nullptr) return;
+    kind_ = "label file";
     const Node paths = *list;
     service->Remove("label_file");
     Variables all;
@@ -57,6 +59,8 @@ class ServiceFiles {
     const std::string name = Shown(current_, path);
     const auto text = ReadText(files_, path);
     if (!must && absl::IsNotFound(text.status())) return;
+    if (absl::IsNotFound(text.status()))
+      return findings_->Wrong(where, absl::StrCat(kind_, " ", path, " not found"));
     if (!text.ok()) {
       return findings_->Wrong(where, absl::StrCat(name, ": ", text.status().message()));
     }
@@ -86,6 +90,7 @@ class ServiceFiles {
   const std::string& current_;
   Files& files_;
   Findings* const findings_;
+  const char* kind_ = "";  // Of the files that are being read.
   const Node::Members none_ = {};
 };
 

@@ -63,6 +63,11 @@ void Findings::Wrong(const std::string& file, const absl::Status& status) {
   Wrong(InFile(file, ToStd(status.message())));
 }
 
+std::vector<std::string> Findings::TakeWrong() {
+  for (const std::string& line : wrong_) told_.erase(line);
+  return std::exchange(wrong_, {});
+}
+
 void Findings::NotApplied(const Node& node, const std::string& key, const std::string& why) {
   notices_.push_back({Notice::Kind::kNotApplied, PlaceOf(node), key, why});
 }

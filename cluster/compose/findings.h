@@ -33,6 +33,9 @@ class Findings {
   // OK, or InvalidArgument with a line for each thing that is wrong.
   absl::Status status() const;
 
+  // Returns the lines of status(), and forgets them.
+  std::vector<std::string> TakeWrong();
+
   // Each once, by file and line.
   std::vector<Notice> notices() const;
 

@@ -46,9 +46,10 @@ constexpr Key kVolumeKeys[] = {
     {"driver_opts", kPairs},
     {"external", kSwitch},
     {"labels", kPairs},
-    {"x-ephemeral", kSwitch},
+    kVolumeBackupKey,
+    kEphemeralKey,
     Key{"x-copies", kAny}.JudgedBy(JudgeMisplacedCopies),
-    {"x-size", kSize},
+    kMirrorSizeKey,
 };
 
 constexpr char kNoDriver[] = "the content is shipped as it is";
@@ -58,7 +59,7 @@ constexpr Key kConfigKeys[] = {
     {"file", kPath},
     {"environment"},
     {"content"},
-    {"x-template", kAny},
+    kTemplateKey,
     Key{"external", kSwitch}.JudgedBy(JudgeForeignFile),
     Key{"labels", kPairs}.NotApplied(kNoLabels),
     Key{"template_driver"}.NotApplied(kNoDriver),
@@ -88,8 +89,9 @@ constexpr Key kFileKeys[] = {
     Key{"configs", kNamed, kConfigKeys}.ArrangedBy(ArrangeResource),
     Key{"secrets", kNamed, kSecretKeys}.ArrangedBy(ArrangeResource),
     Key{"models", kNamed, kModelKeys}.NotApplied("no language models are served here"),
-    {"x-copies", kInteger},
-    {"x-size", kSize},
+    kApplicationBackupKey,
+    Key{"x-copies", kInteger}.Help("With 2, mirrors the application's volumes to a second host."),
+    kMirrorSizeKey,
 };
 
 constexpr Key kFile = {"", kMap, kFileKeys};

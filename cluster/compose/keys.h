@@ -3,8 +3,11 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/yaml.h"
@@ -86,6 +89,15 @@ struct Key {
   bool stored = false;
   bool by_names = false;  // kNamed: a list of names will do
 
+  // The following fields describe Keelson's own keys, for their checks and for the JSON schema.
+  const char* help = "";
+  // kAny: the value is a map with `fields`, or a scalar of the form `brief`. If `repeats` is set,
+  // it may also be a list of those. Pack reads and checks such values.
+  Keys fields = {};
+  std::optional<Form> brief = {};
+  bool repeats = false;
+  std::optional<std::pair<int64_t, int64_t>> range = {};  // kInteger: the minimum and the maximum
+
   // The same row with one thing more said of it.
   constexpr Key OneOf(const char* texts) const {
     Key key = *this;
@@ -130,6 +142,31 @@ struct Key {
   constexpr Key ReplacedIf(bool (*function)(const Node&, const Node&)) const {
     Key key = *this;
     key.replaces = function;
+    return key;
+  }
+  constexpr Key Help(const char* text) const {
+    Key key = *this;
+    key.help = text;
+    return key;
+  }
+  constexpr Key With(Keys own) const {
+    Key key = *this;
+    key.fields = own;
+    return key;
+  }
+  constexpr Key Or(Form scalar) const {
+    Key key = *this;
+    key.brief = std::optional(scalar);
+    return key;
+  }
+  constexpr Key Repeated() const {
+    Key key = *this;
+    key.repeats = true;
+    return key;
+  }
+  constexpr Key Between(int64_t min, int64_t max) const {
+    Key key = *this;
+    key.range = std::optional(std::pair(min, max));
     return key;
   }
   constexpr Key ByNames() const {

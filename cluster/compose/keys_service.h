@@ -3,6 +3,7 @@
 
 #include "cluster/compose/key_rules.h"
 #include "cluster/compose/keys_deploy.h"
+#include "cluster/compose/keys_extensions.h"
 #include "cluster/compose/keys_mounts.h"
 
 namespace keelson::compose {
@@ -185,20 +186,25 @@ inline constexpr Key kServiceKeys[] = {
     {"volumes_from", kTexts},
     Key{"x-copies", kAny}.JudgedBy(JudgeMisplacedCopies),
     Key{"x-size", kAny}.JudgedBy(JudgeMisplacedCopies),
-    {"x-canary", kAny},
-    {"x-ports", kAny},
-    {"x-schedule", kAny},
-    {"x-service", kAny},
-    {"x-external-links", kAny},
-    {"x-link-variables", kSwitch},
-    {"x-placement", kAny},
-    {"x-create-only", kSwitch},
-    {"x-ephemeral", kSwitch},
-    {"x-exclusive", kSwitch},
-    {"x-priority", kInteger},
-    {"x-proxy-protocol", kAny},
-    {"x-single-host", kSwitch},
-    {"x-tolerations", kAny},
+    kCanaryKey,
+    kRoutesKey,
+    kScheduleKey,
+    kListingKey,
+    Key{"x-external-links", kAny}.Or(kText).Repeated().Help(
+        "Gives a service of the registry a short name."),
+    Key{"x-link-variables", kSwitch}.Help("Sets Docker's old environment variables for links."),
+    kNeighboursKey,
+    Key{"x-create-only", kSwitch}.Help("Creates the container without starting it."),
+    kEphemeralKey,
+    Key{"x-exclusive", kSwitch}.Help(
+        "Prevents a replacement from running while the old container may still run."),
+    Key{"x-priority", kInteger}.Between(0, 100).Help(
+        "Lets the service preempt less important ones."),
+    Key{"x-proxy-protocol", kSwitch}.Help(
+        "Sends the PROXY protocol's header through published ports."),
+    Key{"x-single-host", kSwitch}.Help(
+        "With false, stops the service from keeping its application on one host."),
+    Key{"x-tolerations", kTexts}.Help("Allows the service on hosts with these taints."),
     {"working_dir"},
 };
 

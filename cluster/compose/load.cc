@@ -2,13 +2,12 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <set>
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "base/nearest.h"
 #include "base/try.h"
 #include "cluster/compose/complete.h"
 #include "cluster/compose/consistency.h"
@@ -20,6 +19,7 @@
 #include "cluster/compose/template.h"
 #include "cluster/compose/text.h"
 #include "cluster/compose/to_json.h"
+#include "cluster/compose/verdicts.h"
 
 namespace keelson::compose {
 namespace {
@@ -34,45 +34,6 @@ std::vector<std::string> ProfilesOf(const Node& service) {
 
 bool Has(const std::vector<std::string>& texts, const std::string& text) {
   return std::find(texts.begin(), texts.end(), text) != texts.end();
-}
-
-// Any key that begins with "x-" is valid, so a misspelt one of Keelson's would pass silently.
-void TellMisspelt(const Key& key, const std::string& path, const std::string& name,
-                  const Node& value, Findings* findings) {
-  std::vector<std::string> extensions;
-  for (const Key& known : key.keys) {
-    if (absl::StartsWith(known.name, "x-")) extensions.emplace_back(known.name);
-  }
-  if (!name.starts_with("x-") || Has(extensions, name)) return;
-  const std::string nearest = Nearest(absl::AsciiStrToLower(name), extensions);
-  if (nearest.empty()) return;
-  findings->Remark(value, absl::StrCat(path, " has no effect; did you mean ", nearest, "?"));
-}
-
-// Tells of each key that has no effect here, or keeps the project from running.
-void TellVerdicts(const Key& key, const std::string& path, const Node& node, Findings* findings) {
-  if (key.form == Form::kNamed || key.form == Form::kList) {
-    for (const auto& [name, member] : node.members) {
-      TellVerdicts(ItemOf(key), absl::StrCat(path, ".", name), member, findings);
-    }
-    for (const Node& item : node.items) TellVerdicts(ItemOf(key), path, item, findings);
-    return;
-  }
-  if (key.form != Form::kMap) return;
-  for (const auto& [name, member] : node.members) {
-    const Key* const row = RowOf(key, name);
-    if (row == nullptr) continue;
-    const std::string below = path.empty() ? name : absl::StrCat(path, ".", name);
-    TellMisspelt(key, below, name, member, findings);
-    const Verdict verdict = Judge(*row, member);
-    if (verdict.fate == Verdict::Fate::kNotApplied) {
-      findings->NotApplied(member, below, verdict.why);
-    } else if (verdict.fate == Verdict::Fate::kRefused) {
-      findings->Refused(member, below, verdict.why);
-    } else {
-      TellVerdicts(*row, below, member, findings);
-    }
-  }
 }
 
 // Variables that a service passes on, and that nobody has set.
@@ -108,7 +69,8 @@ class Loader {
 
   absl::StatusOr<Project> Run() {
     KEELSON_TRY_VALUE(sources, FindSources(options_, files_, &findings_));
-    ModelReader reader(sources.directory, options_.current_directory, files_, &findings_);
+    ModelReader reader(sources.directory, options_.current_directory, files_, &findings_,
+                       options_.interpolate ? Expressions::kResolved : Expressions::kKept);
     KEELSON_TRY_VALUE(name, NameOf(sources, reader.NameIn(sources.files)));
     project_.name = std::move(name);
     project_.directory = sources.directory;
@@ -124,14 +86,16 @@ class Loader {
     Complete(project_.name, sources.variables, &findings_, &model);
     AddProfilesOfNamedServices(model, &sources.profiles);
     const DisabledServices disabled = TakeOutDisabled(sources, &model);
-    CheckConsistency(model, disabled, &findings_);
-    for (auto& [service_name, service] : model.Find("services")->members) {
-      ReadServiceFiles(sources, options_.current_directory, files_, &findings_, &service);
-      TellUnset(service_name, service, &findings_);
-    }
+    if (options_.check_consistency) CheckConsistency(model, disabled, &findings_);
     if (!findings_.good()) return findings_.status();
+    if (options_.read_service_files) AddServiceFiles(sources, &model);
+    if (!options_.services.empty()) project_.selected = SelectedIn(model);
 
-    TellVerdicts(FileKey(), "", model, &findings_);
+    if (options_.interpolate) ReportVerdicts(model, &findings_);
+    const auto compatibility = sources.variables.find("COMPOSE_COMPATIBILITY");
+    if (compatibility == sources.variables.end() ||
+        !absl::SimpleAtob(compatibility->second, &project_.underscore_names))
+      project_.underscore_names = false;
     project_.variables = sources.variables;
     for (const auto& [service_name, profiles] : disabled) project_.disabled.push_back(service_name);
     project_.tally = reader.tally();
@@ -154,6 +118,29 @@ class Loader {
     if (name.empty())
       return absl::InvalidArgumentError("the project needs a name: give one with -p");
     return name;
+  }
+
+  // As in Compose, a file that only one service needs does not keep the others from running.
+  void AddServiceFiles(const Sources& sources, Node* model) {
+    for (auto& [name, service] : model->Find("services")->members) {
+      ReadServiceFiles(sources, options_.current_directory, files_, &findings_, &service);
+      if (!findings_.good()) project_.unreadable[name] = findings_.TakeWrong();
+      TellUnset(name, service, &findings_);
+    }
+  }
+
+  std::set<std::string> SelectedIn(const Node& model) const {
+    std::set<std::string> selected;
+    std::vector<std::string> pending = options_.services;
+    while (!pending.empty()) {
+      const Node* const service = model.Find("services")->Find(pending.back());
+      const bool is_new = selected.insert(pending.back()).second;
+      pending.pop_back();
+      const Node* const needs = service != nullptr ? service->Find("depends_on") : nullptr;
+      if (!is_new || needs == nullptr) continue;
+      for (const auto& [name, how] : needs->members) pending.push_back(name);
+    }
+    return selected;
   }
 
   // A service that is named may depend on others with its profile.

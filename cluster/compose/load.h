@@ -23,6 +23,11 @@ struct Options {
 
   std::string current_directory = {};  // absolute
   Variables variables = {};            // the environment
+
+  // A project that is loaded without one of these steps is only fit for printing.
+  bool interpolate = true;
+  bool check_consistency = true;
+  bool read_service_files = true;  // `env_file` and `label_file`
 };
 
 // InvalidArgument has all that is wrong with the files, a line each: "compose.yaml:12: ...".

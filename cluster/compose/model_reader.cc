@@ -57,11 +57,13 @@ void SetDefaultContexts(const std::string& directory, Node* model) {
 
 }  // namespace
 
-ModelReader::ModelReader(std::string project, std::string current, Files& files, Findings* findings)
+ModelReader::ModelReader(std::string project, std::string current, Files& files, Findings* findings,
+                         Expressions expressions)
     : project_(std::move(project)),
       current_(std::move(current)),
       files_(files),
-      findings_(findings) {}
+      findings_(findings),
+      expressions_(expressions) {}
 
 std::vector<std::string> ModelReader::paths() const {
   std::vector<std::string> paths;
@@ -126,13 +128,13 @@ Node ModelReader::ShapedFor(const Scope& scope, const std::string& directory,
   Node shaped = document;
   Lookup lookup = LookupIn(scope.variables);
   lookup.room = room_;
-  PutVariablesIn(&lookup, &shaped);
+  if (expressions_ == Expressions::kResolved) PutVariablesIn(&lookup, &shaped);
   room_ = lookup.room;
   const auto home = scope.variables.find("HOME");
   Shape({.project = project_,
          .base = directory,
          .home = home == scope.variables.end() ? "" : home->second},
-        findings_, &shaped);
+        expressions_, findings_, &shaped);
   return shaped;
 }
 
@@ -169,7 +171,7 @@ Node ModelReader::Read(const std::vector<std::string>& paths, const Scope& scope
       Settle(&model);
     }
   }
-  TakeFromVariables(scope.variables, &model);
+  if (expressions_ == Expressions::kResolved) TakeFromVariables(scope.variables, &model);
   return model;
 }
 

@@ -7,6 +7,7 @@
 
 #include "cluster/compose/files.h"
 #include "cluster/compose/findings.h"
+#include "cluster/compose/shape.h"
 #include "cluster/compose/template.h"
 
 namespace keelson::compose {
@@ -21,7 +22,8 @@ class ModelReader {
  public:
   // `project` is the directory at which paths in the model begin, `current` the one in which file
   // names are short for people. What is wrong goes to `findings`.
-  ModelReader(std::string project, std::string current, Files& files, Findings* findings);
+  ModelReader(std::string project, std::string current, Files& files, Findings* findings,
+              Expressions expressions);
 
   // The last `name` that the files have, as it is written; "" for none.
   std::string NameIn(const std::vector<std::string>& paths);
@@ -50,6 +52,7 @@ class ModelReader {
   const std::string current_;
   Files& files_;
   Findings* const findings_;
+  const Expressions expressions_;
   std::map<std::string, std::vector<Node>> documents_;
   std::vector<std::string> including_;  // the files on the way to the one that is read now
   Tally tally_;

@@ -4,9 +4,11 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/try.h"
 #include "cluster/compose/applied.h"
 #include "cluster/compose/backups.h"
 #include "cluster/compose/complete.h"
@@ -61,32 +63,33 @@ void PublishNumbers(JsonValue* ports) {
   }
 }
 
+// As in Compose, a variable without a value also removes the one of the image.
+void UnsetVariables(const JsonValue& service, JsonValue* spec) {
+  std::set<std::string> names;
+  for (const auto& [name, value] : service.MembersOf("environment")) {
+    if (value.is_null()) names.insert(name);
+  }
+  if (!names.empty())
+    spec->Set("unset_environment", JsonValue::Texts({names.begin(), names.end()}));
+}
+
 class Packer {
  public:
   Packer(const Project& project, Files& files)
       : project_(project), files_(files), mounts_(project, files, &package_) {}
 
   absl::StatusOr<Package> Run() {
-    for (const Notice& notice : project_.notices) {
-      if (notice.kind == Notice::Kind::kRefused) problems_.push_back(notice.Text());
+    AddRefusals("");
+    for (const auto& [name, lines] : project_.unreadable) {
+      for (const std::string& line : lines) {
+        if (project_.IsSelected(name) && std::ranges::count(problems_, line) == 0)
+          problems_.push_back(line);
+      }
     }
-    if (!problems_.empty()) return absl::InvalidArgumentError(absl::StrJoin(problems_, "\n"));
-    JsonValue services = JsonValue::Object();
-    for (const auto& [name, service] : project_.model.MembersOf("services")) {
-      if (service.Find("provider") == nullptr) services.Set(name, Service(name, service));
-    }
-    for (auto& [name, service] : services.members) DropMissing(services, &service);
-    for (const auto& [name, service] : services.members) LinkFrom(name, &services);
-    if (!problems_.empty()) return absl::InvalidArgumentError(absl::StrJoin(problems_, "\n"));
-    JsonValue document = JsonValue::Object({{"name", JsonValue::Text(project_.name)}});
-    document.Set("networks", Used("networks", networks_));
-    document.Set("services", std::move(services));
-    document.Set("volumes", Used("volumes", volumes_));
-    problems_ = PackBackups(project_, &document, &package_);
-    if (problems_.empty()) problems_ = PackCopies(project_, &document, &package_);
-    if (problems_.empty()) problems_ = PackEdgeKeys(project_, &document, &package_);
-    if (problems_.empty()) problems_ = PackDiscoveryKeys(project_, files_, &document);
-    if (!problems_.empty()) return absl::InvalidArgumentError(absl::StrJoin(problems_, "\n"));
+    KEELSON_TRY(Problems());
+    JsonValue document = Document();
+    KEELSON_TRY(Problems());
+    KEELSON_TRY(ReadExtensions(&document));
     SortMembers(&document);
     auto application = model::ReadApplicationSpec(std::move(document));
     if (!application.ok()) return absl::InvalidArgumentError(application.status().message());
@@ -95,10 +98,57 @@ class Packer {
     return std::move(package_);
   }
 
+  absl::Status CheckOwnKeys() {
+    JsonValue document = Document();
+    problems_.clear();
+    AddRefusals(".x-");
+    KEELSON_TRY(Problems());
+    return ReadExtensions(&document);
+  }
+
  private:
+  absl::Status Problems() const {
+    if (problems_.empty()) return absl::OkStatus();
+    return absl::InvalidArgumentError(absl::StrJoin(problems_, "\n"));
+  }
+
+  // Adds those of the refused keys that contain `part`.
+  void AddRefusals(const char* part) {
+    for (const Notice& notice : project_.notices) {
+      if (notice.kind == Notice::Kind::kRefused && absl::StrContains(notice.key, part))
+        problems_.push_back(notice.Text());
+    }
+  }
+
+  JsonValue Document() {
+    JsonValue services = JsonValue::Object();
+    for (const auto& [name, service] : project_.model.MembersOf("services")) {
+      if (service.Find("provider") == nullptr) services.Set(name, Service(name, service));
+    }
+    for (auto& [name, service] : services.members) DropMissing(services, &service);
+    for (const auto& [name, service] : services.members) LinkFrom(name, &services);
+    JsonValue document = JsonValue::Object({{"name", JsonValue::Text(project_.name)}});
+    document.Set("networks", Used("networks", networks_));
+    document.Set("services", std::move(services));
+    document.Set("volumes", Used("volumes", volumes_));
+    return document;
+  }
+
+  absl::Status ReadExtensions(JsonValue* document) {
+    problems_ = PackBackups(project_, document, &package_);
+    if (problems_.empty()) problems_ = PackCopies(project_, document, &package_);
+    if (problems_.empty()) problems_ = PackEdgeKeys(project_, document, &package_);
+    if (problems_.empty()) problems_ = PackDiscoveryKeys(project_, files_, document);
+    return Problems();
+  }
+
   JsonValue Service(const std::string& name, const JsonValue& service) {
     JsonValue spec = Applied(ItemOf(*RowOf(FileKey(), "services")), service);
-    const JsonValue mounts = mounts_.Of(name, spec, &problems_);
+    std::vector<std::string> ignored;
+    const JsonValue mounts =
+        mounts_.Of(name, spec, project_.IsSelected(name) ? &problems_ : &ignored);
+    UnsetVariables(service, &spec);
+    if (project_.underscore_names) spec.Set("underscore_names", JsonValue::Bool(true));
     TakeBuild(name, &spec);
     SayTwice("scale", {"deploy"}, "replicas", &spec);
     SayTwice("cpus", {"deploy", "resources", "limits"}, "cpus", &spec);
@@ -215,6 +265,10 @@ absl::StatusOr<Package> Pack(const Project& project, Files& files) {
   auto package = Packer(project, files).Run();
   if (package.ok()) RemarkOnSeparateCopies(files, &*package);
   return package;
+}
+
+absl::Status CheckExtensions(const Project& project, Files& files) {
+  return Packer(project, files).CheckOwnKeys();
 }
 
 }  // namespace keelson::compose

@@ -78,4 +78,7 @@ struct Package {
 // InvalidArgument has all that keeps the project from running here, a line each.
 absl::StatusOr<Package> Pack(const Project& project, Files& files);
 
+// Fails only for the mistakes that Pack finds in Keelson's own keys.
+absl::Status CheckExtensions(const Project& project, Files& files);
+
 }  // namespace keelson::compose

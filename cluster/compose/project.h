@@ -2,6 +2,8 @@
 #pragma once
 
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -64,6 +66,16 @@ struct Project {
   // Where each key of the model stands: "services.web.ports.0".
   std::map<std::string, Place> places = {};
 
+  // The problems with the `env_file` and `label_file` of each service, a line each.
+  std::map<std::string, std::vector<std::string>> unreadable = {};
+  // The services that a command names, and their dependencies. Without this set, it concerns all.
+  // Pack ignores what the other services lack on this machine, so their specs must not be deployed.
+  std::optional<std::set<std::string>> selected = {};
+  bool underscore_names = false;  // COMPOSE_COMPATIBILITY is set.
+
+  bool IsSelected(const std::string& service) const {
+    return !selected || selected->contains(service);
+  }
   // "compose.yaml:12: " for the key, or the nearest around it that stands somewhere; else "".
   std::string Where(std::string key) const;
 };

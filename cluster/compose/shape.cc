@@ -37,7 +37,8 @@ bool IsName(const std::string& name) {
 
 class Shaper {
  public:
-  Shaper(const Paths& paths, Findings* findings) : paths_(paths), findings_(findings) {}
+  Shaper(const Paths& paths, Expressions expressions, Findings* findings)
+      : paths_(paths), expressions_(expressions), findings_(findings) {}
 
   void Value(const Key& key, const std::string& path, Node* node) {
     const std::string tag = node->tag;
@@ -50,7 +51,12 @@ class Shaper {
   }
 
  private:
+  bool IsExpression(const Node& node) const {
+    return expressions_ == Expressions::kKept && node.text.find('$') != std::string::npos;
+  }
+
   void Given(const Key& key, const std::string& path, Node* node) {
+    if (IsExpression(*node) && key.form != Form::kList) return;
     switch (key.form) {
       case Form::kWords:
       case Form::kTest:
@@ -120,7 +126,7 @@ class Shaper {
     }
     for (Node& item : list.items) {
       item = TextNode(item, item.is_text() ? item.text : PrintedText(item));
-      if (key.form == Form::kPaths) item.text = paths_.Of(item.text);
+      if (key.form == Form::kPaths && !IsExpression(item)) item.text = paths_.Of(item.text);
     }
     KeepLast(key, &list);
     *node = std::move(list);
@@ -177,6 +183,10 @@ class Shaper {
       if (item.tag == kReset || !IsItem(path, item)) continue;
       const size_t equals = item.text.find('=');
       const size_t end = equals == std::string::npos ? item.text.find(':') : equals;
+      if (IsExpression(item)) {
+        list.items.push_back(item);
+        continue;
+      }
       if (end == std::string::npos || end == 0) {
         findings_->Wrong(item, absl::StrCat(path, ": ", item.text, " must be HOST=ADDRESS"));
         continue;
@@ -276,7 +286,7 @@ class Shaper {
     if (!node->is_map()) return Expected(path, *node, "a map");
     for (auto& [name, value] : node->members) {
       const std::string below = Below(path, name);
-      if (!IsName(name)) {
+      if (!IsName(name) && !IsExpression(TextNode(value, name))) {
         findings_->Wrong(value, absl::StrCat(path, ": the name \"", name,
                                              "\" may have letters, digits, . _ and - only"));
       }
@@ -305,7 +315,7 @@ class Shaper {
     Node list = ListNode(*node);
     for (Node& item : node->items) {
       if (item.tag == kReset) continue;
-      if (item.is_map()) {
+      if (item.is_map() || IsExpression(item)) {
         list.items.push_back(std::move(item));
         continue;
       }
@@ -316,20 +326,21 @@ class Shaper {
       for (Node& one : LongForms(key, path, item)) list.items.push_back(std::move(one));
     }
     for (size_t i = 0; i < list.items.size(); ++i) {
-      Map(key, Below(path, absl::StrCat(i)), &list.items[i]);
+      if (list.items[i].is_map()) Map(key, Below(path, absl::StrCat(i)), &list.items[i]);
     }
     KeepLast(key, &list);
     *node = std::move(list);
   }
 
   const Paths& paths_;
+  const Expressions expressions_;
   Findings* const findings_;
 };
 
 }  // namespace
 
-void Shape(const Paths& paths, Findings* findings, Node* document) {
-  Shaper(paths, findings).Value(FileKey(), "", document);
+void Shape(const Paths& paths, Expressions expressions, Findings* findings, Node* document) {
+  Shaper(paths, expressions, findings).Value(FileKey(), "", document);
 }
 
 void KeepLast(const Key& key, Node* list) {
@@ -338,7 +349,8 @@ void KeepLast(const Key& key, Node* list) {
   std::map<std::string, size_t> places;
   std::vector<Node> kept;
   for (Node& item : list->items) {
-    const std::string same = key.identity != nullptr ? key.identity(item) : item.text;
+    const bool has_identity = key.identity != nullptr && (of_texts || item.is_map());
+    const std::string same = has_identity ? key.identity(item) : item.text;
     const auto [found, added] = places.emplace(same, kept.size());
     if (added) {
       kept.push_back(std::move(item));

@@ -12,10 +12,13 @@ namespace keelson::compose {
 inline constexpr char kReset[] = "!reset";
 inline constexpr char kOverride[] = "!override";
 
+// Whether the variables of a file have been replaced. A value with a variable keeps its form.
+enum class Expressions { kResolved, kKept };
+
 // Short forms become long ones, numbers and switches that are written as texts become such, and
 // relative paths begin at the project's directory. Tells of unknown keys and wrong values. Defaults
 // are not put in: an earlier file may have the value.
-void Shape(const Paths& paths, Findings* findings, Node* document);
+void Shape(const Paths& paths, Expressions expressions, Findings* findings, Node* document);
 
 // Drops items of a list that are the same as a later one, which takes their place.
 void KeepLast(const Key& key, Node* list);

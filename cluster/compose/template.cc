@@ -40,6 +40,44 @@ struct Expression {
   std::string_view word = {};
 };
 
+absl::StatusOr<Expression> ReadExpression(std::string_view inside) {
+  const size_t length = NameLength(inside);
+  Expression expression{.name = std::string(inside.substr(0, length))};
+  inside.remove_prefix(length);
+  if (length > 0 && inside.empty()) return expression;
+  expression.counts_empty = inside.starts_with(':');
+  if (expression.counts_empty) inside.remove_prefix(1);
+  constexpr std::string_view kOperations = "-+?";
+  if (length == 0 || inside.empty() || kOperations.find(inside[0]) == std::string_view::npos) {
+    return absl::InvalidArgumentError("not a variable");
+  }
+  expression.operation = inside[0];
+  expression.word = inside.substr(1);
+  return expression;
+}
+
+void AddVariablesIn(std::string_view text, int depth, std::vector<VariableUse>* uses) {
+  while (depth <= kMaxDepth && text.find('$') != std::string_view::npos) {
+    text.remove_prefix(text.find('$') + 1);
+    if (text.starts_with('$')) {
+      text.remove_prefix(1);
+      continue;
+    }
+    const bool has_braces = text.starts_with('{');
+    if (has_braces) text.remove_prefix(1);
+    const size_t end = has_braces ? ClosingBrace(text) : NameLength(text);
+    if (end == std::string_view::npos) return;
+    const auto expression = ReadExpression(text.substr(0, end));
+    text.remove_prefix(end);
+    if (!expression.ok()) continue;
+    VariableUse use{.name = expression->name, .is_required = expression->operation == '?'};
+    if (expression->operation == '-') use.fallback = expression->word;
+    if (expression->operation == '+') use.replacement = expression->word;
+    uses->push_back(use);
+    AddVariablesIn(expression->word, depth + 1, uses);
+  }
+}
+
 class Interpolator {
  public:
   explicit Interpolator(Lookup* lookup) : lookup_(*lookup) {}
@@ -87,29 +125,13 @@ class Interpolator {
     return absl::OkStatus();
   }
 
-  static absl::StatusOr<Expression> Read(std::string_view inside) {
-    const size_t length = NameLength(inside);
-    Expression expression{.name = std::string(inside.substr(0, length))};
-    inside.remove_prefix(length);
-    if (length > 0 && inside.empty()) return expression;
-    expression.counts_empty = inside.starts_with(':');
-    if (expression.counts_empty) inside.remove_prefix(1);
-    constexpr std::string_view kOperations = "-+?";
-    if (length == 0 || inside.empty() || kOperations.find(inside[0]) == std::string_view::npos) {
-      return absl::InvalidArgumentError("not a variable");
-    }
-    expression.operation = inside[0];
-    expression.word = inside.substr(1);
-    return expression;
-  }
-
   absl::Status TakeBraces(std::string_view* text, int depth, std::string* out) {
     const std::string_view behind = text->substr(2);
     const size_t end = ClosingBrace(behind);
     const auto expression =
         end == std::string_view::npos
             ? absl::StatusOr<Expression>(absl::InvalidArgumentError("not closed"))
-            : Read(behind.substr(0, end));
+            : ReadExpression(behind.substr(0, end));
     if (!expression.ok()) {
       const std::string shown(text->substr(0, std::min<size_t>(text->find('\n'), 40)));
       return absl::InvalidArgumentError(
@@ -143,6 +165,12 @@ absl::StatusOr<std::string> Interpolate(std::string_view text, Lookup* lookup) {
   std::string out;
   if (auto status = Interpolator(lookup).Append(text, 0, &out); !status.ok()) return status;
   return out;
+}
+
+std::vector<VariableUse> VariablesIn(std::string_view text) {
+  std::vector<VariableUse> uses;
+  AddVariablesIn(text, 0, &uses);
+  return uses;
 }
 
 }  // namespace keelson::compose

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 
@@ -23,5 +24,15 @@ struct Lookup {
 // `text` with its variables put in. Defaults and messages may have variables, too. InvalidArgument
 // for a variable that the text demands, and for a ${ that is not closed.
 absl::StatusOr<std::string> Interpolate(std::string_view text, Lookup* lookup);
+
+struct VariableUse {
+  std::string name = {};
+  std::string fallback = {};     // Of ${NAME:-fallback}.
+  std::string replacement = {};  // Of ${NAME:+replacement}.
+  bool is_required = false;
+};
+
+// Returns the variables of `text`, also those in defaults and messages.
+std::vector<VariableUse> VariablesIn(std::string_view text);
 
 }  // namespace keelson::compose

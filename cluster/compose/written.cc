@@ -39,9 +39,14 @@ void DoubleDollars(JsonValue* value) {
 
 }  // namespace
 
-JsonValue AsFile(const Project& project, const std::string& directory) {
+JsonValue WithPathsFrom(const Project& project, const std::string& directory) {
   JsonValue file = project.model;
   MovePaths(FileKey(), {.project = directory, .base = project.directory}, &file);
+  return file;
+}
+
+JsonValue AsFile(const Project& project, const std::string& directory) {
+  JsonValue file = WithPathsFrom(project, directory);
   DoubleDollars(&file);
   return file;
 }

@@ -7,8 +7,10 @@
 
 namespace keelson::compose {
 
-// The model for a file that is read in `directory`: paths begin there, dollar signs are doubled.
-// With an empty `directory`, paths are absolute.
+// Returns the model with paths that begin in `directory`. If that is empty, they are absolute.
+JsonValue WithPathsFrom(const Project& project, const std::string& directory);
+
+// The same for a file that is read in `directory`, so dollar signs are doubled.
 JsonValue AsFile(const Project& project, const std::string& directory);
 
 }  // namespace keelson::compose

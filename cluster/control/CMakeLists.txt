@@ -41,7 +41,7 @@ keelson_library(keelson_control
     deploy/deploy.cc
     deploy/discovery_advice.cc
     deploy/forecast.cc
-    deploy/pending_fixes.cc
+    deploy/offline_checks.cc deploy/pending_fixes.cc
     deploy/plan.cc
     deploy/port_assignment.cc
     deploy/released_files.cc

@@ -50,6 +50,8 @@ install(FILES kvd.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/keelson-server C
 install(FILES sysusers.conf RENAME keelson.conf DESTINATION lib/sysusers.d COMPONENT server)
 install(FILES kvagent.conf.example DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/keelson-agent
   COMPONENT agent)
+install(FILES ${PROJECT_SOURCE_DIR}/docs/reference/extensions.schema.json
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/keelson COMPONENT kvctl)
 install(DIRECTORY ${CMAKE_BINARY_DIR}/completion/ DESTINATION ${CMAKE_INSTALL_DATADIR}
   COMPONENT kvctl OPTIONAL)
 

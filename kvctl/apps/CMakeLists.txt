@@ -5,6 +5,7 @@ keelson_library(kvctl_apps
     change_commands.cc
     cluster_commands.cc
     config_command.cc
+    config_output.cc
     container_changes.cc
     container_lists.cc
     container_records.cc

@@ -1,19 +1,19 @@
 // config: print the merged compose project.
-#include <filesystem>
 #include <ostream>
 #include <set>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/try.h"
 #include "cluster/compose/applied.h"
-#include "cluster/compose/written.h"
 #include "cluster/control/apps/service_changes.h"
+#include "cluster/control/deploy/offline_checks.h"
 #include "cluster/model/spec_hash.h"
+#include "kvctl/apps/config_output.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/verbs.h"
-#include "kvctl/output/yaml.h"
 #include "kvctl/transfer/save_file.h"
 
 namespace keelson::kvctl {
@@ -59,11 +59,11 @@ void DropUnusedResources(JsonValue* model) {
   }
 }
 
-absl::StatusOr<std::string> HashesOf(const Invocation& invocation,
-                                     const compose::Project& project) {
+absl::StatusOr<std::string> HashesOf(const Invocation& invocation, compose::Project project) {
+  std::set<std::string> names = absl::StrSplit(invocation.flags().String("hash"), ',');
+  if (!names.contains("*")) project.selected = names;
   KEELSON_TRY_VALUE(package, compose::Pack(project, *compose::DiskFiles(invocation.in())));
   const model::ApplicationSpec& application = package.application;
-  std::set<std::string> names = absl::StrSplit(invocation.flags().String("hash"), ',');
   if (names.contains("*")) names = control::NamesOfServices(application);
   std::string lines;
   for (const std::string& name : names) {
@@ -76,25 +76,19 @@ absl::StatusOr<std::string> HashesOf(const Invocation& invocation,
   return lines;
 }
 
-std::string ProjectText(const Invocation& invocation, const compose::Project& project) {
-  const ParsedFlags& flags = invocation.flags();
-  std::error_code ignored;
-  std::string directory =
-      invocation.is_compose() ? "" : std::filesystem::current_path(ignored).string();
-  if (flags.Bool("no-path-resolution")) directory = project.directory;
-  const JsonValue file = compose::AsFile(project, directory);
-  return FormatOf(invocation) == "json" ? ToJson(file) + "\n" : ToYaml(file, YamlStyle::kPlain);
-}
-
 absl::StatusOr<std::string> ConfigText(const Invocation& invocation,
                                        const compose::Project& project) {
   const ParsedFlags& flags = invocation.flags();
-  for (const char* section : {"services", "volumes", "networks", "models"}) {
+  for (const char* section : {"services", "volumes", "networks"}) {
     if (flags.Bool(section)) return NamesIn(project, section);
   }
   std::string lines;
   if (flags.Given("hash")) return HashesOf(invocation, project);
-  if (flags.Bool("profiles")) {
+  if (flags.Bool("variables")) return VariablesText(invocation, project);
+  if (flags.Bool("models")) {
+    for (const auto& [name, model] : project.model.MembersOf("models"))
+      absl::StrAppend(&lines, model.TextOf("model", name), "\n");
+  } else if (flags.Bool("profiles")) {
     for (const std::string& profile : project.profiles) absl::StrAppend(&lines, profile, "\n");
   } else if (flags.Bool("environment")) {
     for (const auto& [name, value] : project.variables)
@@ -109,14 +103,80 @@ absl::StatusOr<std::string> ConfigText(const Invocation& invocation,
   return lines;
 }
 
+// Returns the flag that asks for the files as they are written, or null.
+const char* RawFlagOf(const ParsedFlags& flags) {
+  if (flags.Bool("variables")) return "--variables";
+  return flags.Bool("no-interpolate") ? "--no-interpolate" : nullptr;
+}
+
+absl::StatusOr<compose::Project> LoadForConfig(const Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  compose::Options options = LoadOptionsOf(flags, invocation.environment());
+  const char* const raw = RawFlagOf(flags);
+  options.interpolate = raw == nullptr;
+  options.check_consistency = raw == nullptr && !flags.Bool("no-consistency");
+  options.read_service_files = raw == nullptr && !flags.Bool("no-env-resolution");
+  if (raw == nullptr) {
+    options.services = invocation.arguments();
+  } else {
+    options.profiles = {"*"};
+    if (flags.Given("hash"))
+      return absl::InvalidArgumentError(absl::StrCat("--hash cannot be combined with ", raw));
+    if (!invocation.arguments().empty()) {
+      invocation.err() << "Warning: service filtering is not applied when " << raw
+                       << " is set, because a variable may decide on a dependency\n";
+    }
+  }
+  return compose::Load(options, *compose::DiskFiles(invocation.in()));
+}
+
+bool PrintsList(const ParsedFlags& flags) {
+  constexpr const char* kLists[] = {"services", "volumes", "networks",   "models",
+                                    "profiles", "images",  "environment"};
+  return flags.Given("hash") ||
+         absl::c_any_of(kLists, [&flags](const char* name) { return flags.Bool(name); });
+}
+
+absl::Status CheckServiceFiles(const compose::Project& project) {
+  std::set<std::string> lines;
+  for (const auto& [name, own] : project.unreadable) {
+    if (project.IsSelected(name)) lines.insert(own.begin(), own.end());
+  }
+  return lines.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(lines, "\n"));
+}
+
+// Makes those checks of `plan` that need no cluster.
+absl::Status CheckDeployable(const Invocation& invocation, const compose::Project& project) {
+  const auto files = compose::DiskFiles(invocation.in());
+  auto package = compose::Pack(project, *files);
+  if (package.ok()) {
+    for (const std::string& remark : package->remarks) invocation.err() << remark << "\n";
+    return control::CheckWithoutCluster(package->application);
+  }
+  // Scripts call Compose's `config` on machines that lack the project's secrets.
+  if (!invocation.is_compose()) return package.status();
+  KEELSON_TRY(compose::CheckExtensions(project, *files));
+  invocation.err() << "Warning: `up` would refuse the project:\n"
+                   << package.status().message() << "\n";
+  return absl::OkStatus();
+}
+
 ExitCode RunConfig(Invocation& invocation) {
-  KVCTL_PARSE_VALUE(invocation, project, LoadProject(invocation, invocation.arguments()));
+  KVCTL_PARSE_VALUE(invocation, project, LoadForConfig(invocation));
   PrintNotices(invocation, project);
   const ParsedFlags& flags = invocation.flags();
+  const bool is_raw = RawFlagOf(flags) != nullptr;
+  if (!is_raw && !PrintsList(flags)) {
+    absl::Status valid = CheckServiceFiles(project);
+    if (valid.ok() && !flags.Bool("no-consistency")) valid = CheckDeployable(invocation, project);
+    if (!valid.ok()) return Misused(invocation, valid);
+  }
   JsonValue& model = project.model;
-  if (!invocation.arguments().empty()) KeepServices(invocation.arguments(), model.Find("services"));
+  if (!is_raw && !invocation.arguments().empty())
+    KeepServices(invocation.arguments(), model.Find("services"));
+  if (invocation.is_compose() && !is_raw && !flags.Bool("all-resources"))
+    DropUnusedResources(&model);
   if (invocation.is_compose()) {
-    if (!flags.Bool("all-resources")) DropUnusedResources(&model);
     for (auto& [name, section] : model.members) compose::SortMembers(&section);
   }
   KVCTL_PARSE_VALUE(invocation, text, ConfigText(invocation, project));
@@ -140,9 +200,10 @@ std::vector<Command> ConfigCommands() {
        .summary = "Check compose files, and print the merged project",
        .details =
            R"(Merges all files, resolves variables, profiles, `extends` and `include`, and uses the long forms.
-The output is a valid compose file for this directory. The cluster is not contacted.
+The output is a valid compose file for this directory.
 
-For each key that Keelson does not apply, a line on stderr gives the reason.
+The command makes all checks of `kvctl plan` that need no cluster, and contacts none. For each key that
+has no effect, a line on stderr gives the reason. --no-consistency prints a project that fails the checks.
 )",
        .examples = R"(  kvctl config                                  compose.yaml of this directory
   kvctl config -f compose.yaml -f prod.yaml     changed by a second file

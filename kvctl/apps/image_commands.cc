@@ -1,5 +1,7 @@
 // pull, build, push: prepare images before `up` needs them.
+#include <algorithm>
 #include <ostream>
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -18,9 +20,10 @@ namespace {
 
 using Kind = FlagSpec::Kind;
 
-// Unlike LoadPackage, it prints no notices: they concern the deployment.
+// Unlike LoadPackage, it prints no notices and needs no secrets: both concern the deployment.
 absl::StatusOr<compose::Package> LoadPackageQuietly(const Invocation& invocation) {
   KEELSON_TRY_VALUE(project, LoadProject(invocation, invocation.arguments()));
+  project.selected.emplace();
   return compose::Pack(project, *compose::DiskFiles(invocation.in()));
 }
 
@@ -50,6 +53,38 @@ std::vector<std::vector<std::string>> PullGroups(const Invocation& invocation,
   return groups;
 }
 
+void PrintPulled(const Invocation& invocation, const control::PullRequest& request,
+                 const std::vector<control::PulledImage>& pulled) {
+  if (!invocation.is_compose()) {
+    for (const control::PulledImage& image : pulled)
+      ResultStream(invocation) << image.service << ": " << image.reference << "\n";
+    return;
+  }
+  for (const std::string& service : request.services) {
+    const auto image = std::ranges::find(pulled, service, &control::PulledImage::service);
+    if (image == pulled.end()) {
+      invocation.err() << " " << service << " Skipped No image to be pulled\n";
+      continue;
+    }
+    if (!image->is_from_registry) {
+      invocation.err() << " Image " << request.package.application.services.at(service)->image
+                       << " Skipped Image is already present locally\n";
+    }
+    ResultStream(invocation) << service << ": " << image->reference << "\n";
+  }
+}
+
+void AdviseBuild(const Invocation& invocation, const compose::Package& package,
+                 const std::set<std::string>& failed) {
+  std::string services;
+  for (const compose::Build& build : package.builds) {
+    if (failed.contains(build.service)) absl::StrAppend(&services, " ", build.service);
+  }
+  if (services.empty()) return;
+  invocation.err() << "Some service image(s) must be built from source by running:\n    kvctl "
+                   << (invocation.is_compose() ? "compose " : "") << "build" << services << "\n";
+}
+
 ExitCode RunPull(Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
   KVCTL_PARSE_VALUE(invocation, package, LoadPackageQuietly(invocation));
@@ -60,17 +95,17 @@ ExitCode RunPull(Invocation& invocation) {
   }
   const Session session(invocation);
   bool any = false;
+  std::set<std::string> failed;
   for (std::vector<std::string>& group : PullGroups(invocation, request.package)) {
     request.services = std::move(group);
     const auto pulled = control::PullImages(session.context(), request).Get();
     any |= !pulled.ok() || !pulled->empty();
     const ExitCode code = pulled.ok() ? kOk : invocation.Report(pulled.status());
     if (code != kOk && !flags.Bool("ignore-pull-failures")) return code;
-    if (code != kOk || flags.Bool("quiet")) continue;
-    for (const control::PulledImage& image : *pulled) {
-      ResultStream(invocation) << image.service << ": " << image.reference << "\n";
-    }
+    if (code != kOk) failed.insert(request.services.begin(), request.services.end());
+    if (code == kOk && !flags.Bool("quiet")) PrintPulled(invocation, request, *pulled);
   }
+  AdviseBuild(invocation, request.package, failed);
   if (!any) invocation.err() << "No selected service has an image in a registry.\n";
   return kOk;
 }

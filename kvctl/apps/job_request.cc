@@ -30,12 +30,11 @@ std::optional<std::string> IfGiven(const ParsedFlags& flags, const std::string& 
 absl::Status ReadEnvironment(const Invocation& invocation, control::JobRequest* request) {
   compose::Variables variables;
   for (const std::string& path : invocation.flags().List("env-from-file")) {
+    const compose::Variables known = ProjectVariables(invocation);
     const auto text = compose::ReadText(*compose::DiskFiles(invocation.in()), path);
     const absl::Status status =
-        text.ok()
-            ? compose::ReadVariables(
-                  *text, compose::LookupIn(invocation.environment().all_variables), &variables)
-            : text.status();
+        text.ok() ? compose::ReadVariables(*text, compose::LookupIn(known), &variables)
+                  : text.status();
     if (!status.ok()) return absl::InvalidArgumentError(absl::StrCat(path, ": ", status.message()));
   }
   request->environment.assign(variables.begin(), variables.end());

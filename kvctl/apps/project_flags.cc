@@ -6,6 +6,8 @@
 #include <ostream>
 #include <utility>
 
+#include "absl/strings/str_join.h"
+#include "cluster/compose/sources.h"
 #include "kvctl/apps/former_name.h"
 #include "kvctl/compose/verb_rows.h"
 
@@ -64,9 +66,7 @@ bool SelectsProject(const ParsedFlags& flags) {
          flags.Given("env-file") || flags.Given("profile");
 }
 
-absl::StatusOr<compose::Project> LoadProject(const ParsedFlags& flags,
-                                             const Environment& environment,
-                                             std::vector<std::string> services) {
+compose::Options LoadOptionsOf(const ParsedFlags& flags, const Environment& environment) {
   std::error_code ignored;
   compose::Options options{.files = flags.List("file"),
                            .env_files = flags.List("env-file"),
@@ -75,11 +75,31 @@ absl::StatusOr<compose::Project> LoadProject(const ParsedFlags& flags,
                            .project_directory = flags.String("project-directory"),
                            .current_directory = std::filesystem::current_path(ignored).string(),
                            .variables = environment.all_variables};
+  if (flags.IsOn("compatibility")) options.variables["COMPOSE_COMPATIBILITY"] = "true";
+  return options;
+}
+
+absl::StatusOr<compose::Project> LoadProject(const ParsedFlags& flags,
+                                             const Environment& environment,
+                                             std::vector<std::string> services) {
+  compose::Options options = LoadOptionsOf(flags, environment);
   options.services = std::move(services);
   return compose::Load(options, *compose::DiskFiles(*environment.in));
 }
 
+compose::Variables ProjectVariables(const Invocation& invocation) {
+  const compose::Options options = LoadOptionsOf(invocation.flags(), invocation.environment());
+  compose::Findings ignored;
+  const auto sources =
+      compose::FindSources(options, *compose::DiskFiles(invocation.in()), &ignored);
+  return sources.ok() ? sources->variables : options.variables;
+}
+
 void PrintNotices(const Invocation& invocation, const compose::Project& project) {
+  if (invocation.flags().IsOn("verbose")) {
+    invocation.err() << "The project " << project.name << " in " << project.directory
+                     << " is read from " << absl::StrJoin(project.files, ", ") << "\n";
+  }
   for (const compose::Notice& notice : project.notices) invocation.err() << notice.Text() << "\n";
 }
 
@@ -92,8 +112,7 @@ absl::StatusOr<compose::Package> LoadPackage(const Invocation& invocation) {
 absl::StatusOr<compose::Package> PackProject(const Invocation& invocation,
                                              const compose::Project& project) {
   PrintNotices(invocation, project);
-  for (const char* name :
-       {"COMPOSE_COMPATIBILITY", "COMPOSE_PARALLEL_LIMIT", "COMPOSE_STATUS_STDOUT"}) {
+  for (const char* name : {"COMPOSE_PARALLEL_LIMIT", "COMPOSE_STATUS_STDOUT"}) {
     if (!invocation.is_compose() || !project.variables.contains(name)) continue;
     invocation.err() << "Warning: " << name << " has no effect on a cluster; unset it\n";
   }

@@ -21,6 +21,11 @@ std::vector<FlagSpec> WithProjectFlags(std::vector<FlagSpec> own);
 FlagSpec IndexFlag();
 std::optional<int64_t> SlotOfIndex(const ParsedFlags& flags);
 
+// Returns the variables of the environment and of the project's .env. Reads no compose file.
+compose::Variables ProjectVariables(const Invocation& invocation);
+
+compose::Options LoadOptionsOf(const ParsedFlags& flags, const Environment& environment);
+
 // Loads the project. `services` are enabled whatever their profiles are.
 absl::StatusOr<compose::Project> LoadProject(const Invocation& invocation,
                                              std::vector<std::string> services = {});

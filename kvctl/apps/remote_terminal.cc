@@ -9,6 +9,8 @@
 #include <ostream>
 #include <thread>
 
+#include "kvctl/apps/project_flags.h"
+
 namespace keelson::kvctl {
 namespace {
 
@@ -89,12 +91,14 @@ bool WantsTerminal(const Invocation& invocation) {
 
 std::vector<std::string> ProgramVariables(const Invocation& invocation) {
   std::vector<std::string> variables;
-  const auto& own = invocation.environment().all_variables;
+  std::optional<compose::Variables> known;
   for (const std::string& variable : invocation.flags().List("env")) {
-    if (!invocation.is_compose() || variable.find('=') != std::string::npos) {
+    const bool has_value = variable.find('=') != std::string::npos;
+    if (!has_value && !known) known = ProjectVariables(invocation);
+    if (!has_value && known->contains(variable)) {
+      variables.push_back(variable + "=" + known->at(variable));
+    } else if (has_value || !invocation.is_compose()) {
       variables.push_back(variable);
-    } else if (own.contains(variable)) {
-      variables.push_back(variable + "=" + own.at(variable));
     }
   }
   return variables;

@@ -16,7 +16,7 @@ FlagSpec WorkdirFlag();
 // These read the flags and arguments of `exec` and `run`.
 absl::StatusOr<std::vector<std::string>> ProgramWords(Invocation& invocation);
 bool WantsTerminal(const Invocation& invocation);
-// As in Docker Compose, "-e NAME" passes on the variable of this machine.
+// As in Docker Compose, "-e NAME" passes on the variable of this machine or of the project's .env.
 std::vector<std::string> ProgramVariables(const Invocation& invocation);
 
 // Passes input and output until the program ends, and returns its exit code. A thread may remain

@@ -8,29 +8,30 @@ namespace {
 
 std::vector<FlagSpec> ConfigFlags() {
   constexpr char kOnlyResolved[] =
-      "the project is printed only as it would be deployed; Docker Compose's own `config` needs no "
+      "the project is always printed with its defaults; Docker Compose's own `config` needs no "
       "engine, and can print this form";
   constexpr char kPinnedByUp[] =
       "`up` pins every image to its digest; `pull` prints the digests without deploying them";
-  return {Choice("format", {"yaml", "json"}, "format of the output"),
-          Alias(Value("output-file,o", "FILE", "write to FILE"), "output"),
-          Switch("quiet,q", "print only problems"),
-          Switch("services", "print only the names of services"),
-          Switch("volumes", "print only the names of volumes"),
-          Switch("networks", "print only the names of networks"),
-          Switch("models", "print only the names of models"),
-          Switch("profiles", "print only the names of profiles"),
-          Switch("images", "print only the images"),
-          Switch("environment", "print only the variables that the files can use"),
-          Value("hash", "SERVICES", "print a hash of the settings of these services; * for all"),
-          Switch("no-path-resolution", "keep paths relative"),
-          Refuse(Switch("no-interpolate", kOnlyResolved)),
-          Refuse(Switch("no-normalize", kOnlyResolved)),
-          Refuse(Switch("no-consistency", kOnlyResolved)),
-          Refuse(Switch("no-env-resolution", kOnlyResolved)),
-          Refuse(Switch("variables", kOnlyResolved)),
-          Refuse(Switch("resolve-image-digests", kPinnedByUp)),
-          Refuse(Switch("lock-image-digests", kPinnedByUp))};
+  return {
+      Choice("format", {"yaml", "json"}, "format of the output"),
+      Alias(Value("output-file,o", "FILE", "write to FILE"), "output"),
+      Switch("quiet,q", "print only problems"),
+      Switch("services", "print only the names of services"),
+      Switch("volumes", "print only the names of volumes"),
+      Switch("networks", "print only the names of networks"),
+      Switch("models", "print only the models"),
+      Switch("profiles", "print only the names of profiles"),
+      Switch("images", "print only the images"),
+      Switch("environment", "print only the variables that the files can use"),
+      Value("hash", "SERVICES", "print a hash of the settings of these services; * for all"),
+      Switch("no-path-resolution", "keep paths relative"),
+      Switch("no-interpolate", "keep variables such as ${NAME} as they are written"),
+      Refuse(Switch("no-normalize", kOnlyResolved)),
+      Switch("no-consistency", "do not check whether the project could be deployed"),
+      Switch("no-env-resolution", "keep `env_file` and `label_file`, and do not read those files"),
+      Switch("variables", "print only the variables that the files use, with their defaults"),
+      Refuse(Switch("resolve-image-digests", kPinnedByUp)),
+      Refuse(Switch("lock-image-digests", kPinnedByUp))};
 }
 
 std::vector<FlagSpec> BuildFlags() {

@@ -36,14 +36,12 @@ std::vector<FlagSpec> Globals() {
              "progress is always plain text on stderr; quiet omits it"),
       DryRunFlag(),
       Hidden(Switch("version,v", "same as the verb `version`")),
-      Refuse(Switch("compatibility",
-                    "`deploy` always applies, and the names of containers always have hyphens; "
-                    "omit the flag, and set `container_name` where a name matters")),
+      Switch("compatibility", "name new containers with underscores, as Compose 1 did"),
       Refuse(Value("parallel", "NUMBER",
                    "the hosts work independently; limit an update with "
                    "`deploy.update_config.parallelism`",
                    "-1")),
-      Hidden(Refuse(Switch("verbose", "there is no debug log; `kvctl why` explains a service"))),
+      Hidden(Switch("verbose", "name the files from which a deployed or printed project is read")),
       Hidden(Refuse(Values("insecure-registry", "HOST",
                            "compose files are not read from registries; download the file and "
                            "name it with -f")))};

@@ -59,5 +59,54 @@ TEST(ConfigCommandTest, VariablesComeFromTheEnvironment) {
   EXPECT_EQ(out.str(), "nginx\n") << err.str();
 }
 
+std::string WithKeys(const std::string& keys, const std::string& top = "") {
+  return "name: a\nservices: {w: {image: a, " + keys + "}}\n" + top;
+}
+
+TEST(ConfigCommandTest, AProjectThatUpWouldRefuseFails) {
+  for (const std::string& file :
+       {WithKeys("x-ports: [nonsense]"), WithKeys("x-schedule: nightly"),
+        WithKeys("x-canary: true"), WithKeys("", "x-backup: {keep: many}"),
+        WithKeys("x-copies: 2")}) {
+    EXPECT_EQ(RunWith({"config", "-f", "-", "-q"}, file).code, kUsage) << file;
+    EXPECT_NE(RunWith({"compose", "-f", "-", "config"}, file).code, kOk) << file;
+    EXPECT_EQ(RunWith({"config", "-f", "-", "--no-consistency"}, file).code, kOk) << file;
+  }
+}
+
+TEST(ConfigCommandTest, ComposeOnlyWarnsOfASecretThatThisMachineLacks) {
+  const std::string file = WithKeys("secrets: [s]", "secrets: {s: {environment: ABSENT}}");
+  EXPECT_EQ(RunWith({"config", "-f", "-"}, file).code, kUsage);
+  const Ran ran = RunWith({"compose", "-f", "-", "config"}, file);
+  EXPECT_EQ(ran.code, kOk);
+  EXPECT_NE(ran.err.find("ABSENT"), std::string::npos) << ran.err;
+}
+
+TEST(ConfigCommandTest, WithoutInterpolationTheOutputStillMeansTheSame) {
+  const std::string file = WithKeys(
+      "ports: ['${A:-1}:80', '${B:-2}:81', '3:82'], init: '${I:-true}', command: 'a $$b', "
+      "volumes: ['${D:-/d}:/d'], environment: ['E=${E:-e}']");
+  const Ran raw = RunWith({"compose", "-f", "-", "config", "--no-interpolate"}, file);
+  EXPECT_NE(raw.out.find("- ${B:-2}:81"), std::string::npos) << raw.out << raw.err;
+  EXPECT_EQ(RunWith({"compose", "-f", "-", "config"}, raw.out).out,
+            RunWith({"compose", "-f", "-", "config"}, file).out);
+}
+
+TEST(ConfigCommandTest, VariablesAreListedWithTheirDefaults) {
+  const std::string file = WithKeys("user: '${A:-${B:?}} $$C ${D:+d} $E'");
+  EXPECT_EQ(RunWith({"config", "-f", "-", "--variables"}, file).out,
+            "NAME  REQUIRED  DEFAULT VALUE  ALTERNATE VALUE\n"
+            "A     false     ${B:?}\nB     true\nD     false                    d\nE     false\n");
+}
+
+TEST(ConfigCommandTest, DockersShellCompletionGetsVerbsFlagsAndServices) {
+  EXPECT_EQ(RunWith({"compose", "__complete", "-f", kShop, "exec", ""}).out,
+            "api\nqueue\ntools\nweb\n:4\n");
+  EXPECT_NE(RunWith({"compose", "__complete", "-p", "up", "u"}).out.find("\nup\n"),
+            std::string::npos);
+  EXPECT_NE(RunWith({"compose", "__complete", "up", "--"}).out.find("--detach\n"),
+            std::string::npos);
+}
+
 }  // namespace
 }  // namespace keelson::kvctl

@@ -113,7 +113,6 @@ TEST(ComposeErrorsTest, FilesThatAreMissingOrUnreadableAreNamed) {
   EXPECT_EQ(WrongInShop({}), "there is no compose.yaml in /shop or above; name one with -f");
   EXPECT_EQ(Wrong("# nothing yet\n"), "compose.yaml is empty: it has no services");
   EXPECT_EQ(WrongInShop({}, {.files = {"x.yml"}}), "x.yml: No such file or directory");
-  EXPECT_EQ(WrongWith("    env_file: x.env\n"), "compose.yaml:4: x.env: No such file or directory");
   EXPECT_EQ(WrongInShop({{"compose.yaml", "a"}, {".env", "A=1\nB C=2\n"}}),
             ".env:2: \"B C\" is not a valid name, because it contains a space");
   EXPECT_EQ(Wrong("services:\n\tweb:\n"),

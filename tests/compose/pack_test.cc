@@ -227,5 +227,33 @@ TEST(PackTest, WhatCannotBeHadHereIsRefusedWithItsLine) {
       "compose.yaml:4: services.web: there is no ./no.conf");
 }
 
+TEST(PackTest, ACommandNeedsOnlyTheFilesAndSecretsOfItsServicesAndTheirDependencies) {
+  const std::map<std::string, std::string> files = {{"compose.yaml", R"(services:
+  web: {image: a}
+  mail: {image: a, env_file: x.env}
+  bank: {image: a, secrets: [token]}
+  front: {image: a, depends_on: [bank]}
+secrets: {token: {environment: ABSENT}})"}};
+  EXPECT_TRUE(PackOf(files, {.services = {"web"}}).ok());
+  EXPECT_EQ(Refusal(files), "compose.yaml:3: env file /shop/x.env not found");
+  EXPECT_FALSE(PackOf(files, {.services = {"mail"}}).ok());
+  EXPECT_FALSE(PackOf(files, {.services = {"front"}}).ok());
+}
+
+TEST(PackTest, EachServiceWithABrokenEnvFileIsRefused) {
+  const std::map<std::string, std::string> files = {
+      {"compose.yaml", "services: {a: {image: a, env_file: e}, b: {image: a, env_file: e}}"},
+      {"e", "A='open"}};
+  for (const char* const name : {"a", "b"}) EXPECT_FALSE(PackOf(files, {.services = {name}}).ok());
+}
+
+TEST(PackTest, AVariableWithoutAValueRemovesThatOfTheImage) {
+  const Package package =
+      PackShop({{"compose.yaml", "services: {a: {image: a, environment: [A, B]}}"}},
+               {.variables = {{"B", "1"}}});
+  EXPECT_EQ(package.application.services.at("a")->process.unset_environment,
+            model::StringList{"A"});
+}
+
 }  // namespace
 }  // namespace keelson::compose

@@ -1,0 +1,25 @@
+#include "cluster/control/deploy/offline_checks.h"
+
+#include "absl/strings/str_cat.h"
+#include "base/try.h"
+#include "cluster/control/images/image_choice.h"
+#include "cluster/control/routes/registry.h"
+#include "cluster/control/routes/routes.h"
+#include "cluster/model/cluster_view.h"
+
+namespace keelson::control {
+
+absl::Status CheckWithoutCluster(model::ApplicationSpec application) {
+  const model::ClusterView empty;
+  KEELSON_TRY(ResolveRoutes(empty, &application));
+  KEELSON_TRY(CheckDiscoveryKeys(empty, application));
+  for (const auto& [name, spec] : application.services) {
+    const auto policy = ParsePullPolicy(spec->pull_policy);
+    if (policy.ok()) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("services.", name, ".pull_policy: ", policy.status().message()));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace keelson::control

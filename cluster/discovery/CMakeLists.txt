@@ -5,6 +5,6 @@ keelson_library(keelson_discovery
   DEPS keelson_agent keelson_registry)
 if(KEELSON_WITH_GRPC)
   keelson_library(keelson_discovery_agent
-    SRCS container_files.cc foreign_containers.cc guests.cc network_plugin.cc templates.cc
+    SRCS container_files.cc failed_starts.cc foreign_containers.cc guests.cc network_plugin.cc templates.cc
     DEPS keelson_discovery keelson_net PkgConfig::ARCHIVE)
 endif()

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
+#include "cluster/discovery/failed_starts.h"
 #include "cluster/discovery/guests.h"
 #include "cluster/discovery/registrator.h"
 #include "cluster/model/codec.h"
@@ -47,6 +48,9 @@ agent::Background ForeignContainers::ResyncForever() {
   while (true) {
     Resync();
     KEELSON_AWAIT(parts_.loop.Sleep(absl::Seconds(10)));
+    if (!KnowsAddresses() || !std::exchange(may_have_failed_starts_, false)) continue;
+    KEELSON_AWAIT_RESULT(repeated, RepeatFailedStarts(parts_.link));
+    may_have_failed_starts_ |= !repeated.ok();
   }
 }
 
@@ -57,6 +61,7 @@ agent::Background ForeignContainers::ReadEngine() {
       KEELSON_AWAIT_RESULT(ids,
                            parts_.link.Run(engine::ListForeignContainers(agent::kOverlayNetwork)));
       engine_responds_ = ids.ok();
+      may_have_failed_starts_ |= !ids.ok();
       if (ids.ok()) {
         std::erase_if(containers_, [&ids](const auto& one) { return !ids->contains(one.first); });
         outdated_.merge(*ids);
@@ -97,9 +102,13 @@ std::optional<net::Subnet> ForeignContainers::subnet() const {
   return net::Subnet::Parse(agent::HostSubnet(parts_.range, number).Cidr());
 }
 
+bool ForeignContainers::KnowsAddresses() const {
+  return subnet() && has_read_ && parts_.host.containers().has_synced();
+}
+
 absl::StatusOr<std::string> ForeignContainers::Reserve(const std::string& endpoint,
                                                        const std::optional<std::string>& network) {
-  if (!subnet() || !has_read_ || !parts_.host.containers().has_synced())
+  if (!KnowsAddresses())
     return absl::FailedPreconditionError(
         "kvagent does not know the addresses in use yet; try again");
   Release(endpoint);

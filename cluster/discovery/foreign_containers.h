@@ -60,6 +60,7 @@ class ForeignContainers {
 
   agent::Background ResyncForever();
   agent::Background ReadEngine();
+  bool KnowsAddresses() const;
   const model::ForeignReport& LastReport() const;
   void Publish();
   void AddContainer(const engine::ForeignContainer& container, model::ForeignReport& report) const;
@@ -74,6 +75,7 @@ class ForeignContainers {
   bool reading_ = false;
   bool has_read_ = false;
   bool engine_responds_ = true;
+  bool may_have_failed_starts_ = true;  // The agent or the engine has started since the last look.
   std::optional<std::string> address_;  // This and the next come from the view.
   bool meta_variables_ = false;
   std::optional<model::ForeignReport> report_;

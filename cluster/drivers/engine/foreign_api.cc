@@ -46,6 +46,17 @@ Operation<std::set<std::string>> ListForeignContainers(const std::string& networ
   });
 }
 
+Operation<std::set<std::string>> ListExitedForeignContainers() {
+  return Query({.path = "/containers/json", .query = {{"all", "1"}}}, [](const JsonValue& list) {
+    std::set<std::string> ids;
+    for (const JsonValue& item : list.items) {
+      if (item.TextOf("State") == "exited" && !IsManaged(ReadLabels(Field(item, "Labels"))))
+        ids.insert(item.TextOf("Id"));
+    }
+    return ids;
+  });
+}
+
 Operation<ForeignContainer> InspectForeignContainer(const std::string& container) {
   return Query({.path = "/containers/" + container + "/json", .timeout = absl::Seconds(10)},
                ReadForeignContainer);

@@ -29,6 +29,7 @@ bool IsManaged(const Labels& labels);
 
 // Yields the ids of the foreign containers that run or that are connected to `network`.
 Operation<std::set<std::string>> ListForeignContainers(const std::string& network);
+Operation<std::set<std::string>> ListExitedForeignContainers();
 Operation<ForeignContainer> InspectForeignContainer(const std::string& container);
 Operation<client::Done> DisconnectContainer(const std::string& container,
                                             const std::string& network);

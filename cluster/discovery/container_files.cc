@@ -69,7 +69,7 @@ absl::StatusOr<std::string> ArchiveOfLink(const std::string& path, const std::st
 
 absl::Status WriteContainerFile(const engine::Docker& docker, const std::string& directory,
                                 const model::TemplateSpec& spec, const std::string& content,
-                                const std::optional<std::string>& container) {
+                                const std::optional<std::string>& container, FileCheck check) {
   if (!registration::IsWord(spec.name, 200, "-_.") || spec.name[0] == '.')
     return absl::InvalidArgumentError("its name is not that of a file");
   std::error_code ignored;  // The write reports a missing directory.
@@ -84,7 +84,12 @@ absl::Status WriteContainerFile(const engine::Docker& docker, const std::string&
                          : RunOnFile(docker, *container, spec.reload, spec.name);
     };
   }
-  return file.Update(content).status();
+  KEELSON_TRY_VALUE(changed, file.Update(content));
+  if (changed || !container || check == FileCheck::kIfChanged) return absl::OkStatus();
+  const absl::Status checked = file.check(spec.name);
+  if (checked.ok()) return checked;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the container has started with this file, but its check failed: ", checked.message()));
 }
 
 absl::Status LinkContainerFiles(const engine::Docker& docker, const std::string& container,

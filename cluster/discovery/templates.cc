@@ -1,6 +1,7 @@
 #include "cluster/discovery/templates.h"
 
 #include <filesystem>
+#include <limits>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
@@ -11,11 +12,17 @@
 
 namespace keelson::discovery {
 
+namespace {
+
+constexpr int64_t kEveryRevision = std::numeric_limits<int64_t>::max();
+
+}  // namespace
+
 // The files of one allocation.
 class Templates::Renderer {
  public:
-  Renderer(const Parts& parts, engine::Workers& workers, model::Allocation allocation)
-      : parts_(parts), workers_(workers), loop_(parts.client), allocation_(std::move(allocation)) {
+  Renderer(Templates& owner, model::Allocation allocation)
+      : owner_(owner), parts_(owner.parts_), loop_(parts_.client), allocation_(std::move(allocation)) {
     for (const model::TemplateSpec& spec : allocation_.spec->templates) {
       File& file = files_.emplace_back(File{&spec, registry::Template::Parse(spec.text)});
       const absl::Status allowed =
@@ -26,7 +33,11 @@ class Templates::Renderer {
     scope_.Spawn(Run());
   }
 
-  void MarkOutdated() { outdated_ = true; }
+  void MarkOutdated() {
+    outdated_ = true;
+    revision_ = parts_.host.cache().tasks_revision();
+  }
+  int64_t applied() const { return applied_; }
   const std::optional<std::string>& problem() const { return problem_; }
 
   // Files::Sweep removes it with the allocation.
@@ -44,6 +55,7 @@ class Templates::Renderer {
     std::optional<std::string> attempted = {};  // The content of the last write.
     absl::Status result = {};                   // Of that write.
     client::EventLoop::Instant retry_at = {};
+    bool is_checked = false;  // In a running container.
   };
 
   bool Exists(const File& file) const {
@@ -112,10 +124,47 @@ class Templates::Renderer {
                                      const std::optional<std::string>& container) {
     file.attempted = content;
     file.retry_at = loop_.Now() + absl::Seconds(10);
-    return workers_.Run(
-        [&docker = parts_.docker, path = directory(), spec = *file.spec, content, container] {
-          return WriteContainerFile(docker, path, spec, content, container);
-        });
+    const auto check = file.is_checked ? FileCheck::kIfChanged : FileCheck::kAlways;
+    return owner_.workers_.Run([&docker = parts_.docker, path = directory(), spec = *file.spec,
+                                content, container, check] {
+      return WriteContainerFile(docker, path, spec, content, container, check);
+    });
+  }
+
+  bool IsDue(const File& file, const std::string& content, bool can_check) const {
+    if (file.attempted != content) return true;
+    return file.result.ok() ? can_check && !file.is_checked : loop_.Now() >= file.retry_at;
+  }
+
+  client::Future<client::Done> UpdateFiles(std::optional<std::string> container) {
+    std::vector<absl::StatusOr<std::string>> contents;
+    contents.reserve(files_.size());
+    for (const File& file : files_) contents.push_back(Render(file));
+    std::optional<std::string> problem;
+    for (size_t index = 0; index < files_.size(); ++index) {
+      File& file = files_[index];
+      const absl::StatusOr<std::string>& content = contents[index];
+      if (content.ok() && IsDue(file, *content, container.has_value()) &&
+          (container || MayWriteUnchecked(file, *content))) {
+        KEELSON_AWAIT_RESULT(written, Write(file, *content, container));
+        file.result = written.status();
+        file.is_checked = container && written.ok();
+      }
+      const absl::Status& status = content.ok() ? file.result : content.status();
+      if (!status.ok()) problem = absl::StrCat("config ", file.spec->target, ": ", status.message());
+    }
+    Report(problem);
+    co_return client::Done();
+  }
+
+  // Whether a container that is being stopped should wait until these files no longer list it.
+  bool DelaysDrains() const {
+    const auto container = parts_.host.containers().Find(allocation_.id);
+    const auto uses_registry = [](const File& file) {
+      return file.source.ok() && file.source->uses_registry;
+    };
+    return container && container->run == engine::Container::Run::kRunning && !problem_ &&
+           absl::c_any_of(files_, uses_registry);
   }
 
   // The pause lets a burst of changes share one reload.
@@ -125,25 +174,11 @@ class Templates::Renderer {
       KEELSON_AWAIT(loop_.Sleep(absl::Milliseconds(100)));
       const auto before = std::exchange(container, ReloadableContainer());
       outdated_ |= before != container || (problem_ && round % 20 == 0);
-      if (!HasSources() || !std::exchange(outdated_, false)) continue;
-      std::vector<absl::StatusOr<std::string>> contents;
-      contents.reserve(files_.size());
-      for (const File& file : files_) contents.push_back(Render(file));
-      std::optional<std::string> problem;
-      for (size_t index = 0; index < files_.size(); ++index) {
-        File& file = files_[index];
-        const absl::StatusOr<std::string>& content = contents[index];
-        const bool is_due = content.ok() && (file.attempted != *content ||
-                                             (!file.result.ok() && loop_.Now() >= file.retry_at));
-        if (is_due && (container || MayWriteUnchecked(file, *content))) {
-          KEELSON_AWAIT_RESULT(written, Write(file, *content, container));
-          file.result = written.status();
-        }
-        const absl::Status& status = content.ok() ? file.result : content.status();
-        if (!status.ok())
-          problem = absl::StrCat("config ", file.spec->target, ": ", status.message());
-      }
-      Report(problem);
+      const bool has_sources = HasSources();
+      const int64_t revision = has_sources && container ? revision_ : 0;
+      if (has_sources && std::exchange(outdated_, false)) KEELSON_AWAIT(UpdateFiles(container));
+      const int64_t applied = DelaysDrains() ? revision : kEveryRevision;
+      if (std::exchange(applied_, applied) != applied) owner_.UpdateApplied();
     }
   }
 
@@ -157,13 +192,15 @@ class Templates::Renderer {
     parts_.host.containers().SetWarning(allocation_.id, problem);
   }
 
+  Templates& owner_;
   const Parts& parts_;
-  engine::Workers& workers_;
   const client::EventLoop loop_;
   const model::Allocation allocation_;
   std::vector<File> files_;
   std::optional<registry::WatchedKeys> keys_;
   bool outdated_ = true;
+  int64_t revision_ = 0;  // Of the view, at the last MarkOutdated.
+  int64_t applied_ = 0;
   std::optional<std::string> problem_;
   std::string started_at_;
   client::EventLoop::Instant seen_running_;
@@ -176,9 +213,16 @@ void Templates::Reconcile() {
   for (const auto& [id, allocation] : desired) {
     if (allocation.spec->templates.empty()) continue;
     std::shared_ptr<Renderer>& renderer = renderers_[id];
-    if (!renderer) renderer = std::make_shared<Renderer>(parts_, workers_, allocation);
+    if (!renderer) renderer = std::make_shared<Renderer>(*this, allocation);
     renderer->MarkOutdated();
   }
+  UpdateApplied();
+}
+
+void Templates::UpdateApplied() {
+  int64_t applied = kEveryRevision;
+  for (const auto& [id, renderer] : renderers_) applied = std::min(applied, renderer->applied());
+  applied_ = applied;
 }
 
 client::Future<std::string> Templates::Prepare(model::Allocation allocation,

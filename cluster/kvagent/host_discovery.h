@@ -36,6 +36,7 @@ class HostDiscovery {
 
   // Any other thread. Respond returns nothing unless the path is /services or /targets.
   api::DiscoveryHandler Handler();
+  bool HasApplied(int64_t store_revision) const { return templates_.HasApplied(store_revision); }
   std::optional<std::string> Respond(const HttpCall& call);
 
  private:

@@ -15,7 +15,7 @@ keelson_library(keelson_agent
        tasks/owner_containers.cc tasks/pre_start.cc tasks/probe.cc tasks/probed_ports.cc store/publisher.cc
        volumes/restore_guard.cc saved_file.cc leader/scheduler_leader.cc network/service_states.cc
        tasks/start_gates.cc tasks/start_steps.cc tasks/stop_steps.cc store/subnet_claim.cc tasks/task_table.cc
-       network/tunnel_state.cc monitors/usage_meter.cc store/view_cache.cc volumes/volume_disk.cc
+       network/name_order.cc network/tunnel_state.cc monitors/usage_meter.cc store/view_cache.cc volumes/volume_disk.cc
        volumes/volume_ledger.cc volumes/volumes.cc volumes/local_trees.cc volumes/trash.cc
        volumes/trash_bins.cc volumes/trash_files.cc volumes/undeletions.cc
   DEPS keelson_status keelson_stored_files keelson_rsync keelson_engine keelson_model keelson_schedule keelson_client_core keelson_listeners keelson_metrics_text keelson_net_core absl::status absl::statusor

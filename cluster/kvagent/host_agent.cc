@@ -281,6 +281,7 @@ Background HostAgent::UpdateNetwork() {
   if (plan.ok()) {
     plan->state.vxlan_port = static_cast<uint16_t>(flags_.vxlan_port);
     discovery_.AddTo(plan->state);
+    recent_names_.AddTo(plan->state, loop_.Now());
     network_.Update(*std::move(plan), host_.cache().tasks_revision());
   } else if (!absl::IsNotFound(plan.status())) {
     net::NetworkReport report;
@@ -294,6 +295,7 @@ Background HostAgent::FollowHostNetwork() {
   const auto read = [this]() -> absl::StatusOr<HostNetwork> { return host_network_reader_.Read(); };
   while (true) {
     KEELSON_AWAIT(loop_.Sleep(kInterval));
+    if (recent_names_.HasExpired(loop_.Now())) OnChange();
     KEELSON_AWAIT_RESULT(current, workers_.Run(read));
     if (!current.ok() || *current == host_network_) continue;
     if (current->address != host_network_.address) {

@@ -12,6 +12,7 @@
 #include "cluster/agent/leader/file_collector.h"
 #include "cluster/agent/local_disk.h"
 #include "cluster/agent/monitors/agent_metrics.h"
+#include "cluster/agent/network/name_order.h"
 #include "cluster/agent/network/net_link.h"
 #include "cluster/agent/network/network_planner.h"
 #include "cluster/api/host_server.h"
@@ -63,7 +64,7 @@ class HostAgent {
 
   // Whether traffic follows the store's state at that revision. Any thread.
   bool HasApplied(int64_t revision) const {
-    return network_.HasApplied(revision) && proxy_.HasApplied(revision);
+    return network_.HasApplied(revision) && proxy_.HasApplied(revision) && discovery_.HasApplied(revision);
   }
 
   // On the loop.
@@ -94,6 +95,7 @@ class HostAgent {
   Host host_;
   HostTrash trash_;
   NetworkPlanner planner_;
+  RecentNames recent_names_;
   NetLink network_;
   TunnelKeeper tunnel_;
   ingress::HostProxy proxy_;

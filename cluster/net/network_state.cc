@@ -118,7 +118,8 @@ Member StateReader::ReadMember(const JsonValue& json, const std::string& place) 
                 .names = json.TextsOf("names"),
                 .service = json.TextOf("service"),
                 .ready = json.BoolOf("ready"),
-                .runs = json.BoolOf("runs", true)};
+                .runs = json.BoolOf("runs", true),
+                .network_rank = json.IntOf("network_rank")};
   for (const JsonValue& port : json.ItemsOf("ports")) {
     const std::string port_place = Place(place + "ports", member.ports.size());
     member.ports.push_back(
@@ -155,6 +156,10 @@ PublishedPort StateReader::ReadPort(const JsonValue& json, const std::string& pl
   for (const JsonValue& target : json.ItemsOf("targets")) {
     const std::string target_place = Place(place + "targets", port.targets.size());
     port.targets.push_back({Address(target, "address", target_place), Port(target, target_place)});
+  }
+  for (const JsonValue& subnet : json.ItemsOf("engine_subnets")) {
+    port.engine_subnets.push_back(
+        Parsed<Subnet>(&subnet, place + "engine_subnets", "a subnet such as 172.28.0.0/16"));
   }
   return port;
 }

@@ -68,6 +68,8 @@ struct Member {
   bool runs = true;  // of one that does not, the name leads nowhere
   std::vector<MemberPort> ports = {};
   std::optional<Ipv4> service_address = {};
+  // A container of this host looks a name up in its networks from the lowest rank on.
+  int64_t network_rank = 0;
 
   friend bool operator==(const Member&, const Member&) = default;
 };
@@ -104,6 +106,7 @@ struct PublishedPort {
   bool proxy_protocol = false;
   std::vector<TargetAddress> targets = {};
   bool beside_dns = false;  // the DNS server keeps the same port on the bridge's address
+  std::vector<Subnet> engine_subnets = {};  // of the targets' networks with their own subnet
 
   friend bool operator==(const PublishedPort&, const PublishedPort&) = default;
 };

@@ -53,6 +53,7 @@ std::string MemberJson(const Member& member) {
       .Bool("runs", member.runs)
       .Raw("ports", ListJson(member.ports, port_json))
       .SomeText("service_address", member.service_address ? member.service_address->Text() : "")
+      .SomeInt("network_rank", member.network_rank)
       .Done();
 }
 
@@ -80,8 +81,11 @@ std::string InstanceJson(const RegistryInstance& instance) {
 }
 
 std::string PortJson(const PublishedPort& port) {
-  return JsonObject()
-      .Int("port", port.port)
+  JsonObject object;
+  const auto subnet_json = [](const Subnet& subnet) { return JsonString(subnet.Text()); };
+  if (!port.engine_subnets.empty())
+    object.Raw("engine_subnets", ListJson(port.engine_subnets, subnet_json));
+  return object.Int("port", port.port)
       .Text("protocol", TextOf(port.protocol))
       .Text("address", port.address)
       .Bool("proxy_protocol", port.proxy_protocol)

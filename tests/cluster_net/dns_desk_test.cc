@@ -113,6 +113,57 @@ TEST_F(DnsDeskTest, AContainerThatDoesNotRunIsNotNamed) {
   EXPECT_EQ(Ask(shop_, "db").code, 3);
 }
 
+// The shop's web is also in `commons`, which sorts first, and where the blog has a `db`.
+class SharedNetworkTest : public DnsDeskTest {
+ protected:
+  SharedNetworkTest() {
+    const Ipv4 own = *Ipv4::Parse("10.210.0.8"), other = *Ipv4::Parse("10.210.0.9");
+    shop().services = {{own, {"db", "Database"}}};
+    shop().members[2].service_address = own;
+    Member web = shop().members[0];
+    web.network_rank = 1;
+    Member db = shop().members[2];
+    db.address = *Ipv4::Parse("10.210.2.6");
+    db.names = {"db", "blog-db-1", "database", "mail"};
+    db.service_address = other;
+    state_.networks["commons"] = {.members = {web, db},
+                                  .services = {{other, {"db", "database", "mail"}}}};
+    Use();
+  }
+  Network& shop() { return state_.networks["shop_default"]; }
+  void Use() { desk_.Use(std::make_shared<DnsNames>(*ParseNetworkState(ToJson(state_)))); }
+
+  NetworkState state_ = ExampleState();
+};
+
+TEST_F(SharedNetworkTest, OnlyTheFirstNetworkWithANameAnswersIt) {
+  EXPECT_THAT(Ask(shop_, "db").records, ElementsAre("A 10.210.0.8"));
+  EXPECT_THAT(Ask(shop_, "database").records, ElementsAre("A 10.210.0.8"));
+  EXPECT_THAT(Ask(shop_, "tasks.db").records, ElementsAre("A 10.210.2.5"));
+  EXPECT_THAT(Ask(shop_, "_5432._tcp.db", 33).records,
+              ElementsAre("SRV 5432 shop-db-1", "A 10.210.2.5"));
+}
+
+TEST_F(SharedNetworkTest, TheOtherServiceKeepsTheNamesThatOnlyItHas) {
+  EXPECT_THAT(Ask(shop_, "db.commons").records, ElementsAre("A 10.210.0.9"));
+  EXPECT_THAT(Ask(shop_, "tasks.db.commons").records, ElementsAre("A 10.210.2.6"));
+  EXPECT_THAT(Ask(shop_, "blog-db-1").records, ElementsAre("A 10.210.2.6"));
+}
+
+TEST_F(SharedNetworkTest, AServiceThatIsDownDoesNotLeaveItsNameToTheNextNetwork) {
+  shop().members.pop_back();
+  shop().services[0].down = true;
+  Use();
+  for (const char* const name : {"db", "tasks.db", "database", "mail", "tasks.mail"})
+    EXPECT_EQ(Ask(shop_, name).code, 3) << name;
+}
+
+TEST_F(SharedNetworkTest, AReverseLookupGivesANameThatLeadsBackToTheAddress) {
+  EXPECT_THAT(Ask(shop_, "9.1.210.10.in-addr.arpa", 12).records,
+              ElementsAre("PTR shop-web-1.shop_default"));
+  EXPECT_THAT(Ask(shop_, "9.0.210.10.in-addr.arpa", 12).records, ElementsAre("PTR db.commons"));
+}
+
 // Both `web` and `db` have addresses. `db` has the alias `Database`.
 class ServiceNamesTest : public DnsDeskTest {
  protected:

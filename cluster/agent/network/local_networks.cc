@@ -115,6 +115,16 @@ Attachments AttachmentsOf(const model::Allocation& allocation) {
   return attachments;
 }
 
+std::vector<Subnet> EngineSubnetsOf(const model::Allocation& allocation) {
+  std::vector<Subnet> subnets;
+  for (const auto& [name, network] : allocation.networks) {
+    for (const model::AddressPool& pool : network.ipam.config) {
+      if (const auto subnet = ReadSubnet(pool.subnet)) subnets.push_back(*subnet);
+    }
+  }
+  return subnets;
+}
+
 void SetNetworkOptions(const Attachments& attachments, const std::string& gateway,
                        engine::ContainerOptions& options) {
   if (attachments.overlay) {

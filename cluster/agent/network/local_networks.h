@@ -12,6 +12,7 @@
 #include "cluster/drivers/engine/container_body.h"
 #include "cluster/drivers/engine/link.h"
 #include "cluster/model/allocation.h"
+#include "cluster/net/ipv4.h"
 
 namespace keelson::agent {
 
@@ -29,6 +30,9 @@ struct Attachments {
   bool Contains(const std::string& network) const;
 };
 Attachments AttachmentsOf(const model::Allocation& allocation);
+
+// The subnets of the container's local networks.
+std::vector<net::Subnet> EngineSubnetsOf(const model::Allocation& allocation);
 
 // Chooses the network that the container is created in, and how its names and ports work.
 // `gateway` is the host's address in the overlay network.

@@ -9,6 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/network/host_links.h"
 #include "cluster/agent/network/host_subnet.h"
+#include "cluster/agent/network/local_networks.h"
+#include "cluster/agent/network/name_order.h"
 #include "cluster/agent/network/service_states.h"
 #include "cluster/agent/tasks/names.h"
 #include "cluster/model/host_health.h"
@@ -70,6 +72,7 @@ class TaskCollector {
       if (name.scope != state_.host && view_.IsLive(name.scope))
         AddGuests(name.scope, report.guests);
     }
+    RankNetworks();
     for (auto& [key, port] : ports_) state_.ports.push_back(std::move(port));
   }
 
@@ -108,9 +111,29 @@ class TaskCollector {
     if (allocation == nullptr || !address) return;
     state_.local.push_back(*address);
     for (const auto& [name, attachment] : allocation->spec->networks) needed_.insert(name);
+    if (allocation->spec->networks.size() > 1) in_several_networks_[*address] = allocation;
+  }
+
+  void RankNetworks() {
+    if (in_several_networks_.empty()) return;
+    for (const auto& [number, record] : view_.resources().addresses()) {
+      for (const auto& [name, aliases] : record.networks) {
+        if (needed_.contains(name)) users_[name].insert(record.app);
+      }
+    }
+    for (const auto& [address, allocation] : in_several_networks_) {
+      for (const auto& [name, rank] : NetworkRanksOf(*allocation, users_)) {
+        const auto network = state_.networks.find(name);
+        if (network == state_.networks.end()) continue;
+        for (net::Member& member : network->second.members) {
+          if (member.address == address) member.network_rank = rank;
+        }
+      }
+    }
   }
 
   net::Network& NetworkOf(const std::string& name, const Allocation& allocation) {
+    users_[name].insert(allocation.app());
     const auto [network, added] = state_.networks.try_emplace(name);
     const auto spec = allocation.networks.find(name);
     if (added && spec != allocation.networks.end())
@@ -147,6 +170,7 @@ class TaskCollector {
       if (!address || !state_.range.Contains(*address) || !needed_.contains(guest.network))
         continue;
       if (host == state_.host) state_.local.push_back(*address);
+      users_[guest.network].emplace();
       net::Network& network = state_.networks[guest.network];
       net::Member member{.address = *address, .names = guest.names, .ready = true};
       std::erase_if(member.names, [&](const auto& name) { return IsManagedName(network, name); });
@@ -194,7 +218,12 @@ class TaskCollector {
       entry.beside_dns |= port.beside_dns;
       const auto target =
           GetsTraffic(allocation, status) ? TargetFor(id, status, port) : std::nullopt;
-      if (target) entry.targets.push_back(*target);
+      if (!target) continue;
+      entry.targets.push_back(*target);
+      for (const net::Subnet& subnet : EngineSubnetsOf(allocation)) {
+        if (!absl::c_linear_search(entry.engine_subnets, subnet))
+          entry.engine_subnets.push_back(subnet);
+      }
     }
   }
 
@@ -205,6 +234,8 @@ class TaskCollector {
   // The services with a ready container that this host can reach. Empty if no probe fails.
   std::set<model::ServiceId> reachable_;
   std::set<std::string> needed_;  // networks
+  NetworkUsers users_;            // of those
+  std::map<net::Ipv4, const Allocation*> in_several_networks_;  // containers of this host
   std::map<std::pair<std::string, model::PortId>, net::PublishedPort>
       ports_;  // by address and port
 };

@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 
 namespace keelson::net {
 namespace {
@@ -20,12 +21,14 @@ class ScopeMaker {
  public:
   enum class Asker { kContainer, kHost };
 
-  std::unique_ptr<DnsScope> Make(const Networks& networks, Asker asker) {
+  explicit ScopeMaker(Asker asker) : asker_(asker) {}
+
+  std::unique_ptr<DnsScope> Make(const Networks& networks) {
     for (const NamedNetwork* const network : networks) {
       Add(network->first, network->second);
       for (const Service& service : network->second.services) {
         AddTaskNames(network->first, network->second, service);
-        if (asker == Asker::kContainer && !service.down) AddService(network->first, service);
+        if (asker_ == Asker::kContainer && !service.down) AddService(network->first, service);
       }
     }
     for (auto& [name, members] : scope_->names) KeepReady(members);
@@ -85,12 +88,22 @@ class ScopeMaker {
   }
 
   void Declare(const std::string& name, const std::string& network) {
-    for (const std::string& form : FormsOf(name, network)) scope_->names[form];
+    for (const std::string& form : FormsOf(name, network)) Claim(form, network);
   }
 
-  static void Enter(decltype(DnsScope::names)& names, const std::string& name,
+  // Declares the name, and returns whether `network` answers it. For a container that is the first
+  // network with the name, even if no member has it at the moment. `tasks.NAME` follows NAME.
+  bool Claim(const std::string& form, const std::string& network) {
+    scope_->names.try_emplace(form);
+    if (asker_ == Asker::kHost) return true;
+    const std::string name(absl::StripPrefix(form, kTasks));
+    return answering_.try_emplace(name, network).first->second == network;
+  }
+
+  void Enter(decltype(DnsScope::names)& names, const std::string& name,
                     const std::string& network, const DnsScope::Named* named) {
     for (const std::string& form : FormsOf(name, network)) {
+      if (!Claim(form, network)) continue;
       std::vector<const DnsScope::Named*>& members = names[form];
       if (std::find(members.begin(), members.end(), named) == members.end())
         members.push_back(named);
@@ -118,31 +131,43 @@ class ScopeMaker {
     }
   }
 
+  const Asker asker_;
+  std::unordered_map<std::string, std::string> answering_;  // the network, by name
   std::unique_ptr<DnsScope> scope_ = std::make_unique<DnsScope>();
 };
+
+// The networks of each container of this host, in the order in which they are asked.
+std::map<Ipv4, Networks> NetworksByContainer(const NetworkState& state) {
+  std::map<Ipv4, std::multimap<int64_t, const NamedNetwork*>> ranked;
+  for (const NamedNetwork& network : state.networks) {
+    for (const Member& member : network.second.members) {
+      if (state.subnet.Contains(member.address))
+        ranked[member.address].emplace(member.network_rank, &network);
+    }
+  }
+  std::map<Ipv4, Networks> networks_of;
+  for (const auto& [address, by_rank] : ranked) {
+    Networks& networks = networks_of[address];
+    for (const auto& [rank, network] : by_rank) {
+      if (std::ranges::find(networks, network) == networks.end()) networks.push_back(network);
+    }
+  }
+  return networks_of;
+}
 
 }  // namespace
 
 DnsNames::DnsNames(NetworkState state) : state_(std::move(state)) {
-  std::map<Ipv4, Networks> networks_of;
-  Networks all;
-  for (const NamedNetwork& network : state_.networks) {
-    all.push_back(&network);
-    for (const Member& member : network.second.members) {
-      if (!state_.subnet.Contains(member.address)) continue;
-      Networks& networks = networks_of[member.address];
-      if (networks.empty() || networks.back() != &network) networks.push_back(&network);
-    }
-  }
   std::map<Networks, const DnsScope*> scopes;
-  for (const auto& [address, networks] : networks_of) {
+  for (const auto& [address, networks] : NetworksByContainer(state_)) {
     const DnsScope*& scope = scopes[networks];
     if (scope == nullptr)
-      scope =
-          scopes_.emplace_back(ScopeMaker().Make(networks, ScopeMaker::Asker::kContainer)).get();
+      scope = scopes_.emplace_back(ScopeMaker(ScopeMaker::Asker::kContainer).Make(networks)).get();
     scope_of_[address.bits] = scope;
   }
-  scopes_.push_back(ScopeMaker().Make(all, ScopeMaker::Asker::kHost));
+  Networks all;
+  for (const NamedNetwork& network : state_.networks) all.push_back(&network);
+  scopes_.push_back(ScopeMaker(ScopeMaker::Asker::kHost).Make(all));
   for (const Ipv4 own : {state_.subnet.base, state_.subnet.gateway()}) {
     scope_of_[own.bits] = scopes_.back().get();
   }

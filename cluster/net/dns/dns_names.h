@@ -1,4 +1,5 @@
-// The names that each container sees: those of the members of its own networks.
+// The names that each container sees: those of the members of its own networks. If several of
+// those have a name, the one with the lowest `network_rank` answers it alone.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,7 @@
 
 namespace keelson::net {
 
-// What containers in the same networks see.
+// What containers in the same networks, in the same order, see.
 struct DnsScope {
   // A member, and a name that it has alone.
   struct Named {

@@ -5,7 +5,7 @@ keelson_library(keelson_net_core
        firewall/firewall_keeper.cc firewall/flows.cc ipv4.cc network_state.cc network_state_agent.cc
        links/overlay.cc links/probe_target.cc ports/proxy_header.cc dns/resolv_conf.cc
        firewall/service_addresses.cc firewall/service_rules.cc socket_address.cc ports/targets.cc
-       links/tunnel.cc process/watchdog.cc
+       links/tunnel.cc process/watchdog.cc ports/client_address.cc firewall/flush_guard.cc
   DEPS keelson_base absl::status absl::statusor absl::strings absl::str_format absl::time)
 
 keelson_library(keelson_listeners SRCS ports/listeners.cc DEPS absl::strings)

@@ -34,6 +34,7 @@ class DataPlane {
   // The result of the last Reconcile for the tunnel. Its failure is a problem only if the state
   // encrypts, so that a switch that cannot be prepared leaves the host healthy.
   const absl::Status& tunnel_status() const { return tunnel_status_; }
+  bool has_firewall() const { return firewall_.is_applied(); }
   bool changed_iptables() const { return engine_.changed_iptables(); }
 
   // Removes all that Reconcile made.

@@ -20,6 +20,7 @@
 #include "cluster/net/dns/dns_server.h"
 #include "cluster/net/events.h"
 #include "cluster/net/firewall/conntrack.h"
+#include "cluster/net/firewall/flush_guard.h"
 #include "cluster/net/firewall/kernel_watch.h"
 #include "cluster/net/firewall/repair_timer.h"
 #include "cluster/net/links/namespace_watch.h"
@@ -59,6 +60,7 @@ class NetworkProcess {
       : options_(options),
         core_(DescribeProcess(options.dns_port)),
         data_plane_(commands(), conntrack_, table_events_, options.interfaces, options.dns_port),
+        flush_guard_(commands()),
         dns_(loop_, stock_, options.dns_port),
         registry_dns_(loop_, stock_, 0, DnsClients::kOtherMachines),
         front_door_(loop_, stock_, options.relay_threads),
@@ -95,6 +97,7 @@ class NetworkProcess {
   // On the worker thread.
   void Prepare(const std::string& text, bool is_new);
   Problems Reconcile();
+  void GuardAgainstFlush();
   void Tell(Problems problems);
   void Post(std::function<void()> task) { asio::post(loop_, std::move(task)); }
 
@@ -109,6 +112,7 @@ class NetworkProcess {
   ControlCore core_;
   StateParser parser_;                       // of the worker thread
   DataPlane data_plane_;                     // of the worker thread
+  FlushGuard flush_guard_;                   // of the worker thread
   std::shared_ptr<const DnsNames> current_;  // of the worker thread
   Problems told_;                            // of the worker thread
   DnsServer dns_;
@@ -189,6 +193,7 @@ void NetworkProcess::Act(const ControlSteps& steps) {
     worker_.Add([this, successor = steps.give_sockets] {
       saver_.Flush();  // The successor starts from the file.
       data_plane_.ExpectSuccessor();
+      flush_guard_.Release();
       Post([this, successor] { GiveTo(successor); });
     });
   }
@@ -228,13 +233,19 @@ Problems NetworkProcess::Reconcile() {
   return problems;
 }
 
+void NetworkProcess::GuardAgainstFlush() {
+  if (current_ == nullptr || !data_plane_.has_firewall()) return;
+  const absl::Status held = flush_guard_.Hold(current_->state().subnet);
+  if (!held.ok()) Log(std::string(ToStd(held.message())));
+}
+
 // The kernel lets packets through by now, so names and ports may follow.
 void NetworkProcess::Use(const std::shared_ptr<const DnsNames>& names, const Problems& problems,
                          const absl::Status& tunnel) {
   in_use_ = true;
   dns_.Use(names);
   registry_dns_.Use(names);
-  front_door_.Use(names->state().ports);
+  front_door_.Use(names->state());
   std::vector<PortProblem> ports = dns_.problems();
   for (const auto& further : {front_door_.problems(), registry_dns_.problems()})
     ports.insert(ports.end(), further.begin(), further.end());
@@ -256,6 +267,7 @@ void NetworkProcess::OnApplied(const std::string& answer) {
   }
   // Until a state is in use, clients wait in the sockets that were handed over.
   if (in_use_) stock_.Clear();
+  if (core_.phase() == ControlCore::Phase::kServing) worker_.Add([this] { GuardAgainstFlush(); });
   Act(core_.OnApplied(answer));
 }
 

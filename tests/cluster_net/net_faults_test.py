@@ -5,6 +5,7 @@ net_faults_test.py BUILD/bin. Needs root; exits with 77 without it.
 
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -101,6 +102,18 @@ class FirewallTest(WithHosts):
         self.assertEqual(seen_from("web1", CONTAINERS["web2"][1]), CONTAINERS["web1"][1])
         self.assertEqual(seen_from("web1", "10.99.0.1"), "10.99.0.11")
         self.assertFalse(connects("blog1", CONTAINERS["web1"][1]))
+
+    def test_projects_stay_apart_between_a_flush_and_its_repair(self) -> None:
+        self.assert_repaired(lambda: "guard_keelson" in sh("h1", "nft list tables"))
+        process = self.hosts[1].processes[-1]
+        process.send_signal(signal.SIGSTOP)
+        try:
+            sh("h1", "nft flush ruleset")
+            self.assertFalse(connects("blog1", CONTAINERS["web1"][1]))
+            self.assertFalse(connects("blog1", DB))
+        finally:
+            process.send_signal(signal.SIGCONT)
+        self.assert_repaired(lambda: connects("web2", CONTAINERS["web1"][1]))
 
     def test_projects_are_apart_again_after_nftables_is_flushed(self) -> None:
         sh("h1", "nft flush ruleset")

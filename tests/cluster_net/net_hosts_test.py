@@ -220,7 +220,7 @@ class HostsTest(unittest.TestCase):
 
     def test_a_published_port_answers_on_every_host_and_to_containers(self):
         seen = [seen_from("wire", f"10.99.0.1{n}", 8080) for n in (1, 2, 3)]
-        self.assertEqual(seen, ["10.210.1.1", "10.210.2.0", "10.210.3.0"])
+        self.assertEqual(seen, ["10.99.0.1"] * 3)
         self.assertEqual(seen_from("blog1", "10.99.0.11", 8080), "10.210.1.1")
 
     def test_nobody_outside_speaks_as_a_container(self):

@@ -7,7 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
+#include "cluster/net/firewall/flush_guard.h"
 #include "cluster/net/links/overlay.h"
+#include "cluster/net/ports/client_address.h"
 
 namespace keelson::net {
 namespace {
@@ -58,12 +60,46 @@ Addresses LockedContainers(const NetworkState& state) {
   return locked;
 }
 
+// Gives a flow of the port proxy the client's address as its source; see ports/client_address.h.
+// A header of seven words has the option, whose flow number is at bit 176 and its address at 192.
+//
+// - Only hosts may send the option. They have the first two addresses of their subnets.
+// - Conntrack translates a flow by its first packet, and may still know an earlier flow from the
+//   same port of the proxy. Each UDP flow therefore has its own zone. A TCP connection that meets
+//   an earlier entry is refused, and the proxy tries again from another port.
+// - A packet that conntrack does not translate would arrive with the host's address.
+constexpr char kClientFrame[] = R"(table ip keelson {
+	chain client_arrives {
+		@nh,160,16 != OPTION return
+		iifname "BRIDGE" drop
+		ip protocol udp ip daddr SUBNET ct original zone set @nh,176,16
+	}
+	chain client_passes {
+		@nh,160,16 != OPTION return
+		oifname { "DEVICE", "TUNNEL" } return
+		ct state invalid,untracked drop
+		tcp flags & (syn | ack) == syn ct status confirmed reject with tcp reset
+	}
+	chain client_output {
+		type filter hook output priority raw; policy accept;
+		ip hdrlength 7 jump client_arrives
+	}
+	chain client_postrouting {
+		type nat hook postrouting priority 80; policy accept;
+		oifname { "DEVICE", "TUNNEL" } return
+		ip hdrlength 7 @nh,160,16 OPTION ip saddr & MASK == @cluster ip saddr & HOST_BITS == 0.0.0.0 snat to @nh,192,32
+	}
+}
+)";
+
 // In `bridge`, a container that has no door is reached by hosts alone. In `ip`, nobody outside
 // speaks as a container, neither directly nor inside of a VXLAN packet. Both ends of a TCP
 // connection hear what fits on the smallest link, also where nobody passes on "too big". Containers
 // of other bridges would leave by the device with the host's address, which opens all doors.
 constexpr char kFrame[] = R"(table bridge keelson {
 	chain arrive {
+		ip daddr SUBNET meta mark set meta mark | CHECKED
+		ip daddr != SUBNET ip saddr SUBNET meta mark set meta mark | CHECKED
 		ip daddr vmap @doors
 		ip saddr @hosts accept
 		ip saddr & MASK == @cluster ip daddr { SUBNET, 224.0.0.0/4, 255.255.255.255 } drop
@@ -82,6 +118,7 @@ table ip keelson {
 		type filter hook prerouting priority raw; policy accept;
 		udp dport VXLAN_PORT @th,96,24 VXLAN_ID ip saddr != @peers drop
 		ip saddr & MASK == @cluster iifname != { "lo", "BRIDGE", "DEVICE", "TUNNEL" } drop
+		ip hdrlength 7 jump client_arrives
 	}
 	chain input {
 		type filter hook input priority filter; policy accept;
@@ -91,6 +128,7 @@ table ip keelson {
 		type filter hook forward priority filter; policy accept;
 		ip saddr @locked ip daddr & MASK != @cluster drop
 		ip saddr & MASK != @cluster oifname { "DEVICE", "TUNNEL" } ct direction original drop
+		ip hdrlength 7 jump client_passes
 		ip saddr & MASK == @cluster tcp flags syn tcp option maxseg size set rt mtu
 		ip daddr & MASK == @cluster tcp flags syn tcp option maxseg size set rt mtu
 	}
@@ -100,6 +138,22 @@ table ip keelson {
 	}
 }
 )";
+
+std::string FrameOf(const NetworkState& state, const Interfaces& interfaces) {
+  const Ipv4 mask = state.subnet.mask();
+  return absl::StrReplaceAll(
+      absl::StrCat(kClientFrame, kFrame),
+      {{"SUBNET", state.subnet.Text()},
+       {"MASK", mask.Text()},
+       {"HOST_BITS", Ipv4{~mask.bits & ~1U}.Text()},
+       {"OPTION", absl::StrFormat("0x%02x%02x", kClientOptionType, kClientOptionBytes)},
+       {"CHECKED", kCheckedMark},
+       {"BRIDGE", interfaces.bridge},
+       {"DEVICE", interfaces.vxlan},
+       {"TUNNEL", interfaces.tunnel},
+       {"VXLAN_PORT", absl::StrCat(state.vxlan_port)},
+       {"VXLAN_ID", absl::StrCat(kVxlanId)}});
+}
 
 std::string ElementsOf(const Addresses& addresses) {
   std::string text;
@@ -208,13 +262,7 @@ FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interface
   const std::string mask = state.subnet.mask().Text();
   for (auto& [local, rules] : plan.doors)
     rules.push_back(absl::StrCat("ip saddr & ", mask, " == @cluster drop"));
-  plan.frame = absl::StrReplaceAll(kFrame, {{"SUBNET", state.subnet.Text()},
-                                            {"MASK", mask},
-                                            {"BRIDGE", interfaces.bridge},
-                                            {"DEVICE", interfaces.vxlan},
-                                            {"TUNNEL", interfaces.tunnel},
-                                            {"VXLAN_PORT", absl::StrCat(state.vxlan_port)},
-                                            {"VXLAN_ID", absl::StrCat(kVxlanId)}});
+  plan.frame = FrameOf(state, interfaces);
   return plan;
 }
 

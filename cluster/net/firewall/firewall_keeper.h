@@ -33,6 +33,8 @@ class FirewallKeeper {
   // Lists the tables. Until they change, a transaction that leaves them as they are is no damage.
   void RecordListing();
   absl::Status Remove();
+  // Whether the last Reconcile has succeeded.
+  bool is_applied() const { return applied_.has_value(); }
 
  private:
   struct Inputs {

@@ -35,6 +35,8 @@ table ip keelson {
 	chain service_output {
 		type filter hook output priority 0; policy accept;
 		icmp type redirect oifname "BRIDGE" drop
+		ip daddr SUBNET ct state invalid tcp flags & rst == 0 drop
+		ip hdrlength 7 jump client_passes
 	}
 }
 )";

@@ -40,9 +40,10 @@ FrontDoor::FrontDoor(asio::io_context& loop, SocketStock& stock, int relay_threa
 
 FrontDoor::~FrontDoor() = default;
 
-void FrontDoor::Use(const std::vector<PublishedPort>& ports) {
+void FrontDoor::Use(const NetworkState& state) {
+  clients_ = ClientAddresses(state);
   std::map<std::string, std::unique_ptr<Port>> next;
-  for (const PublishedPort& wanted : ports) {
+  for (const PublishedPort& wanted : state.ports) {
     const std::string name = SocketName(wanted.protocol, wanted.address, wanted.port);
     const auto known = ports_.find(name);
     std::unique_ptr<Port>& port = next[name];
@@ -77,7 +78,10 @@ void FrontDoor::Open(Port& port) {
   port.error = opened.error;
   if (!opened.socket.ok()) return;
   if (wanted.protocol == Protocol::kUdp) {
-    port.udp = std::make_unique<UdpPort>(loop_, std::move(opened.socket), port.targets);
+    const auto shown_for = [this, &port](const SocketAddress& client) {
+      return clients_.ShownFor(client, port.wanted);
+    };
+    port.udp = std::make_unique<UdpPort>(loop_, std::move(opened.socket), port.targets, shown_for);
     return;
   }
   port.tcp = std::make_unique<WatchedSocket>(loop_, std::move(opened.socket),
@@ -86,9 +90,10 @@ void FrontDoor::Open(Port& port) {
 
 void FrontDoor::Accept(Port& port) {
   for (int i = 0; i < kAcceptsPerTurn; ++i) {
-    OwnedFd client(::accept4(port.tcp->fd(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    SocketAddress peer;
+    OwnedFd client(::accept4(port.tcp->fd(), &peer.any, &peer.size, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (client.ok()) {
-      relays_.Carry({std::move(client), port.targets, port.wanted.proxy_protocol});
+      relays_.Carry({std::move(client), port.targets, port.wanted.proxy_protocol, clients_.ShownFor(peer, port.wanted)});
       continue;
     }
     if (errno != EMFILE && errno != ENFILE) return;

@@ -8,6 +8,7 @@
 
 #include "cluster/net/events.h"
 #include "cluster/net/network_state.h"
+#include "cluster/net/ports/client_address.h"
 #include "cluster/net/ports/port_problem.h"
 #include "cluster/net/ports/relay_pool.h"
 #include "cluster/net/process/socket_stock.h"
@@ -22,7 +23,7 @@ class FrontDoor {
   ~FrontDoor();
 
   // Opens and closes what differs. Open connections go on, whatever becomes of port and target.
-  void Use(const std::vector<PublishedPort>& ports);
+  void Use(const NetworkState& state);
 
   // Ports that could not be opened. They are tried again every few seconds.
   std::vector<PortProblem> problems() const;
@@ -42,6 +43,7 @@ class FrontDoor {
   asio::io_context& loop_;
   SocketStock& stock_;
   RelayPool relays_;
+  ClientAddresses clients_;
   std::map<std::string, std::unique_ptr<Port>> ports_;  // by SocketName
   Alarm retry_;
   OwnedFd spare_;  // given up for a moment when no file can be opened any more

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/net/ports/client_address.h"
 #include "cluster/net/ports/proxy_header.h"
 #include "cluster/net/process/socket_stock.h"
 #include "cluster/net/socket_address.h"
@@ -48,6 +49,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
         server_{Socket(loop), {}, false},
         targets_(std::move(order.targets)),
         proxy_protocol_(order.proxy_protocol),
+        shown_address_(order.shown_address),
         open_(open) {
     Watch(client_, order.client);
   }
@@ -98,6 +100,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
   TargetUse use_;
   std::unique_ptr<Connecting> connecting_;
   const bool proxy_protocol_;
+  const std::optional<Ipv4> shown_address_;
   std::atomic<int>& open_;
 };
 
@@ -116,6 +119,8 @@ void Relay::Connect() {
   const SocketAddress address((*use_).address.address, (*use_).address.port);
   OwnedFd socket(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!socket.ok()) return Reset(client_);
+  // Without its address, an outsider would pass for a neighbour.
+  if (shown_address_ && !SendClientAddress(socket.get(), *shown_address_)) return Reset(client_);
   PrepareTcp(socket.get());
   if (::connect(socket.get(), &address.any, address.size) != 0 && errno != EINPROGRESS) {
     return OnFailed();
@@ -142,14 +147,15 @@ void Relay::OnConnected(int attempt) {
   if (error != 0) return OnFailed();
   use_.Answered();
   connecting_.reset();
+  if (shown_address_) StopSendingClientAddress(server);
   if (proxy_protocol_) {
     const int client = client_.socket.native_handle();
     const std::string header =
         ProxyHeader(Protocol::kTcp, SocketAddress::PeerOf(client), SocketAddress::LocalOf(client));
     ::send(server, header.data(), header.size(), MSG_NOSIGNAL);
   }
-  Carry(client_, server_);
   Carry(server_, client_);
+  Move(client_, server_);  // Most clients have sent their request by now.
 }
 
 void Relay::OnFailed() {

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 
 #include "base/owned_fd.h"
 #include "cluster/net/ports/targets.h"
@@ -17,6 +18,7 @@ struct RelayOrder {
   OwnedFd client;  // a connected, non-blocking socket
   std::shared_ptr<TargetList> targets;
   bool proxy_protocol = false;
+  std::optional<Ipv4> shown_address = {};  // the source that the container sees, if not the host
 };
 
 // Connects the client with a target and carries what both send, until both have finished or one is

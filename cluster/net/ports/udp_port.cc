@@ -6,8 +6,10 @@
 #include <cerrno>
 #include <chrono>
 #include <cstring>
+#include <random>
 #include <utility>
 
+#include "cluster/net/ports/client_address.h"
 #include "cluster/net/ports/proxy_header.h"
 
 namespace keelson::net {
@@ -110,9 +112,11 @@ struct UdpPort::Flow {
   std::list<Flow*>::iterator in_use_order;
 };
 
-UdpPort::UdpPort(asio::io_context& loop, OwnedFd socket, std::shared_ptr<TargetList> targets)
+UdpPort::UdpPort(asio::io_context& loop, OwnedFd socket, std::shared_ptr<TargetList> targets, ShownFor shown_for)
     : loop_(loop),
       targets_(std::move(targets)),
+      shown_for_(std::move(shown_for)),
+      flow_number_(static_cast<uint16_t>(std::random_device()())),
       sweep_(loop, [this] { Sweep(); }),
       socket_(loop, std::move(socket), [this] { ReadClients(); }) {
   sweep_.SetIn(kSweepEvery);
@@ -157,6 +161,10 @@ UdpPort::Flow* UdpPort::Open(const Datagram& datagram) {
     socket = ConnectToTarget((*flow->use).address);
   }
   if (!socket.ok()) return nullptr;
+  if (++flow_number_ == 0) ++flow_number_;
+  const std::optional<Ipv4> shown = shown_for_(datagram.client);
+  // Without its address, an outsider would pass for a neighbour.
+  if (shown && !SendClientAddress(socket.get(), *shown, flow_number_)) return nullptr;
   const std::string client(datagram.client.bytes());
   flow->socket = std::make_unique<WatchedSocket>(loop_, std::move(socket),
                                                  [this, client] { ReadTarget(client); });

@@ -1,0 +1,37 @@
+// Keeps the projects apart between an `nft flush ruleset` and the repair of the firewall.
+//
+// A flush spares a table that a process owns, but the kernel removes such a table when its owner
+// ends. The firewall must outlive this process, so only the guard is owned. The firewall marks each
+// packet that it has seen on the bridge, and the guard drops the packets without that mark.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "absl/status/status.h"
+#include "cluster/net/commands.h"
+#include "cluster/net/ipv4.h"
+
+namespace keelson::net {
+
+// The kernel clears the mark when the packet enters the container.
+inline constexpr char kCheckedMark[] = "0x1000";
+
+// One thread at a time; every call blocks.
+class FlushGuard {
+ public:
+  explicit FlushGuard(Commands& commands) : commands_(commands) {}
+
+  // Creates the table unless it is held already. Before Linux 5.12, nft fails and the host has no
+  // guard. REQUIRES: the kernel has the firewall for `subnet`.
+  absl::Status Hold(const Subnet& subnet);
+  // Call it before another process writes the firewall: an older version sets no mark.
+  void Release() { owner_.reset(); }
+
+ private:
+  Commands& commands_;
+  std::unique_ptr<Commands::Running> owner_;
+  Subnet subnet_;
+};
+
+}  // namespace keelson::net

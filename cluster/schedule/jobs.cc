@@ -13,7 +13,15 @@ JobsResult ReconcileJobs(const model::AppView& view, const std::vector<AppTask>&
   JobsResult result;
   if (view.jobs.empty()) return result;
   std::set<std::string_view> placed;
-  for (const AppTask& task : tasks) placed.insert(task.allocation->service());
+  for (const AppTask& task : tasks) {
+    const auto job = view.jobs.find(task.allocation->service());
+    if (job == view.jobs.end()) continue;
+    placed.insert(job->first);
+    if (job->second.auto_remove && task.status != nullptr && !task.status->running &&
+        (task.complete() || task.status->phase == model::Phase::kFailed))
+      result.decision.actions.push_back(
+          {DeleteJob{task.allocation->slot.service}, Cause::kRetention});
+  }
   for (const auto& [name, job] : view.jobs) {
     if (placed.contains(name)) continue;
     if (std::ssize(result.waiting) >= model::AppLimits().waiting_jobs) {

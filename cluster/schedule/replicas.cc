@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/schedule/best_task.h"
@@ -27,6 +28,21 @@ Cause CauseOfReplacement(const Slot& slot, const Hashes& hashes) {
   if (current->stranded) return Cause::kHostBroken;
   if (!current->stays) return current->live ? Cause::kHostDrained : Cause::kHostLost;
   return current->refused() ? Cause::kHostRefused : Cause::kMoved;
+}
+
+bool IsCreationRequested(const model::DesiredState& desired, const std::string& service) {
+  const auto request = desired.created.find(service);
+  const auto renewed = desired.renewed.find(service);
+  return request != desired.created.end() &&
+         request->second == (renewed != desired.renewed.end() ? renewed->second : 0);
+}
+
+// The creation of the other containers needs something that only a start provides: the container
+// of another service, a lock, the registry's instances, or the `pre_start` steps of replica 1.
+bool CanExistUnstarted(const Service& service, int64_t slot) {
+  const model::ServiceSpec& spec = *service.spec;
+  return service.beside.empty() && !spec.exclusive && spec.templates.empty() &&
+         (spec.pre_start.empty() || slot <= 1);
 }
 
 // Reconciles the slots of one service.
@@ -176,6 +192,7 @@ class ServiceReplicas {
     allocation.stopped = service_.stopped;
     if (stored.stopped != service_.stopped) {
       if (!service_.stopped) allocation.restarted = input_.now;
+      allocation.create_stopped = false;
       allocation.stop_timeout = service_.stopped ? input_.desired.stop_timeout : std::nullopt;
     }
     if (outdated) {
@@ -220,8 +237,11 @@ class ServiceReplicas {
     const Service& service = service_.service();
     if (service_.stopped) {
       // Containers of an earlier release would never be started again.
-      return RemoveIf(slot, Cause::kSpecChanged,
-                      [](const SlotTask& task) { return !task.current; });
+      RemoveIf(slot, Cause::kSpecChanged, [](const SlotTask& task) { return !task.current; });
+      if (!IsCreationRequested(input_.desired, service.name)) return;
+      const bool has_own = absl::c_any_of(slot.tasks, [](const auto& one) { return one.current; });
+      if (!has_own && !IsVacant(slot)) return Wait(slot, "waiting for the old container to stop");
+      return CreateUnstarted(slot);
     }
     if (const auto conflict = input_.port_conflicts.find(service.name);
         conflict != input_.port_conflicts.end()) {
@@ -230,7 +250,10 @@ class ServiceReplicas {
       return Wait(slot, conflict->second);
     }
     if (placer_.no_shared_host()) return WaitForHost(slot, *placer_.no_shared_host());
-    if (const auto reason = ReasonToWait(slot)) return Wait(slot, *reason);
+    if (const auto reason = ReasonToWait(slot)) {
+      if (KeepsFailedRelease() && AwaitsDependencies(slot)) CreateUnstarted(slot);
+      return Wait(slot, *reason);
+    }
     // A failed container would only take capacity from its successor.
     RemoveIf(slot, Cause::kTaskFailed,
              [](const SlotTask& task) { return !task.current && task.failed(); });
@@ -255,6 +278,26 @@ class ServiceReplicas {
     result_.decision.actions.push_back(
         {placer_.Place(*service_.plan, service_.hashes, slot, choice), cause});
     Wait(slot, absl::StrCat("starting on ", *choice.host));
+  }
+
+  bool KeepsFailedRelease() const {
+    return !result_.failures.empty() && input_.desired.no_rollback_of == input_.release;
+  }
+
+  // Docker Compose's `create`, and its `up` if a dependency fails, leave containers that have not
+  // started. A slot that cannot have one now gets its container at its start.
+  void CreateUnstarted(const Slot& slot) {
+    if (!slot.tasks.empty() || !CanExistUnstarted(service_.service(), slot.number) ||
+        input_.port_conflicts.contains(service_.service().name) || placer_.no_shared_host() ||
+        !IsVacant(slot) || OtherWriter(input_.table, service_, slot))
+      return;
+    const auto index = static_cast<size_t>(&slot - service_.slots.data());
+    const auto required = placer_.RequiredHost(input_.table, service_, index, input_.desired);
+    const Placer::Choice choice = placer_.Choose(*service_.plan, slot, avoid_, required);
+    if (!choice.host) return;
+    PutAllocation put = placer_.Place(*service_.plan, service_.hashes, slot, choice);
+    put.allocation.stopped = put.allocation.create_stopped = true;
+    result_.decision.actions.push_back({std::move(put), Cause::kEmptySlot});
   }
 
   // A rollout does not wait for ever for data that only a user can provide.

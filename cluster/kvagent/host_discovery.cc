@@ -74,6 +74,7 @@ discovery::Probe HostDiscovery::ProbeOnWorkers() {
 void HostDiscovery::Start() {
   host_.SetFeature(model::kRegistryFeature, absl::OkStatus());
   host_.SetFeature(model::kConfinementFeature, absl::OkStatus());
+  host_.SetFeature(model::kImageMountsFeature, absl::OkStatus());
   if (const absl::Status served = ServePlugin(); !served.ok())
     events_.log.Warn("can't serve Docker's network driver", served);
   foreign_.Start();

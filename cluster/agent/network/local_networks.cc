@@ -99,11 +99,14 @@ Attachments AttachmentsOf(const model::Allocation& allocation) {
     const model::NetworkSpec* const network = FindLocalNetwork(allocation, name);
     if (network == nullptr) {
       if (!attachments.overlay_mac) attachments.overlay_mac = UnlessEmpty(attachment.mac_address);
+      if (!attachments.overlay_interface)
+        attachments.overlay_interface = UnlessEmpty(attachment.interface_name);
       continue;
     }
     engine::EndpointSettings endpoint{.network = EngineNameOf(name, *network),
                                       .address = UnlessEmpty(attachment.ipv4_address),
-                                      .mac = UnlessEmpty(attachment.mac_address)};
+                                      .mac = UnlessEmpty(attachment.mac_address),
+                                      .interface = UnlessEmpty(attachment.interface_name)};
     for (const std::string& alias : DnsNamesOf(allocation, attachment)) {
       endpoint.aliases.push_back(alias);
       endpoint.aliases.push_back(absl::StrCat(alias, ".", name));
@@ -128,7 +131,9 @@ std::vector<Subnet> EngineSubnetsOf(const model::Allocation& allocation) {
 void SetNetworkOptions(const Attachments& attachments, const std::string& gateway,
                        engine::ContainerOptions& options) {
   if (attachments.overlay) {
-    options.endpoint = {.network = kOverlayNetwork, .mac = attachments.overlay_mac};
+    options.endpoint = {.network = kOverlayNetwork,
+                        .mac = attachments.overlay_mac,
+                        .interface = attachments.overlay_interface};
     // The engine resolves the names of the local networks, and forwards other names to the host.
     options.nameserver = gateway;
     return;
@@ -159,6 +164,12 @@ client::Future<Done> LocalNetworks::CreateMissingInTurn(const model::Allocation&
     const model::NetworkSpec* const network = FindLocalNetwork(allocation, name);
     if (network == nullptr) {
       if (attachment.ipv4_address.empty()) continue;
+      const auto declared = allocation.networks.find(name);
+      if (declared != allocation.networks.end() && declared->second.external) {
+        co_return absl::FailedPreconditionError(absl::StrCat(
+            "network ", name, " declared as external, but could not be found with a subnet for ",
+            attachment.ipv4_address, ": deploy the application that defines it first"));
+      }
       co_return absl::FailedPreconditionError(absl::StrCat(
           "the network ", name, " has no subnet for the address ", attachment.ipv4_address,
           ": give it one, such as `ipam: {config: [{subnet: 172.28.0.0/16}]}`"));
@@ -212,8 +223,10 @@ client::Future<Done> LocalNetworks::Reconnect(model::Allocation allocation,
                                               engine::Container container) {
   Attachments attachments = AttachmentsOf(allocation);
   if (attachments.overlay) {
-    attachments.local.push_back(
-        {.network = kOverlayNetwork, .address = container.address, .mac = attachments.overlay_mac});
+    attachments.local.push_back({.network = kOverlayNetwork,
+                                 .address = container.address,
+                                 .mac = attachments.overlay_mac,
+                                 .interface = attachments.overlay_interface});
   }
   for (const engine::EndpointSettings& endpoint : attachments.local) {
     KEELSON_AWAIT_OK(link_.Run(engine::ConnectContainer(container.id, endpoint)));

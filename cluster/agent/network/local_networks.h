@@ -25,6 +25,7 @@ struct Attachments {
   std::vector<engine::EndpointSettings> local = {};
   // All networks of the overlay share one interface, which gets the first of their MAC addresses.
   std::optional<std::string> overlay_mac = {};
+  std::optional<std::string> overlay_interface = {};  // the same for its name
 
   // Whether `network`, by the engine's name, is one of the local ones.
   bool Contains(const std::string& network) const;

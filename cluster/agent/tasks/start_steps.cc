@@ -246,6 +246,13 @@ StartSteps::Result StartSteps::FetchImage(Attempt& attempt) {
   KEELSON_AWAIT_VALUE(image, parts_.link.Run(engine::InspectImage(name)));
   attempt.spec.image = name;
   attempt.spec.mounts = MountsOf(attempt.allocation, image.volumes);
+  for (model::MountSpec& mount : attempt.spec.mounts) {
+    if (mount.type != model::MountType::kImage) continue;
+    const model::ServiceSpec mounted{
+        .image = mount.source, .pinned = mount.image.pinned, .platform = attempt.spec.platform};
+    KEELSON_AWAIT_VALUE(source, services_.fetch_image(mounted));
+    mount.source = source;
+  }
   attempt.data = DataOf(attempt.allocation, image.volumes);
   if (attempt.if_data == IfImageHasData::kSkip && HasDataToLose(attempt.allocation, attempt.data)) {
     parts_.tasks.Acting(attempt.allocation.id).image_has_data = true;

@@ -82,13 +82,16 @@ bool HasOwnNetworkStack(const model::ServiceSpec& spec) {
 
 absl::Status CheckSupport(const model::ServiceSpec& spec, const std::string& version) {
   constexpr int kHasSubpath = 26;
+  constexpr int kMountsImages = 28;
   int major = 0;
   const bool known = absl::SimpleAtoi(version.substr(0, version.find('.')), &major);
   for (const model::MountSpec& mount : spec.mounts) {
-    if (mount.volume.subpath.empty() || !known || major >= kHasSubpath) continue;
-    return absl::FailedPreconditionError(absl::StrCat("the `subpath` of ", mount.target,
-                                                      " needs Docker ", kHasSubpath,
-                                                      " or later, and this host has ", version));
+    const bool is_image = mount.type == model::MountType::kImage;
+    const int needed = is_image ? kMountsImages : kHasSubpath;
+    if ((!is_image && mount.volume.subpath.empty()) || !known || major >= needed) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat(is_image ? "the image at " : "the `subpath` of ", mount.target,
+                     " needs Docker ", needed, " or later, and this host has ", version));
   }
   return absl::OkStatus();
 }

@@ -164,6 +164,13 @@ BodyWriter MountOf(const model::MountSpec& mount) {
         .Add("VolumeOptions",
              BodyWriter().Add("NoCopy", mount.volume.nocopy).Add("Subpath", mount.volume.subpath));
   }
+  if (mount.type == MountType::kImage) {
+    return body.Set("Type", "image")
+        .Set("Source", mount.source)
+        .Set("Target", mount.target)
+        .Add("ReadOnly", mount.read_only)
+        .Add("ImageOptions", BodyWriter().Add("Subpath", mount.image.subpath));
+  }
   return body.Set("Type", "bind")
       .Set("Source", mount.source)
       .Set("Target", mount.target)

@@ -86,6 +86,10 @@ JsonValue EndpointBody(const EndpointSettings& endpoint) {
   }
   if (!endpoint.aliases.empty()) body.Set("Aliases", JsonValue::Texts(endpoint.aliases));
   if (endpoint.mac) body.Set("MacAddress", JsonValue::Text(*endpoint.mac));
+  if (endpoint.interface) {
+    body.Set("DriverOpts",
+             LabelsBody({{"com.docker.network.endpoint.ifname", *endpoint.interface}}));
+  }
   return body;
 }
 

@@ -48,6 +48,7 @@ struct EndpointSettings {
   std::optional<std::string> address = {};  // if unset, the engine chooses one
   std::vector<std::string> aliases = {};    // for the engine's DNS
   std::optional<std::string> mac = {};
+  std::optional<std::string> interface = {};  // its name in the container, from Docker 28 on
 };
 
 Operation<std::vector<Network>> ListNetworks();

@@ -18,12 +18,17 @@ grpc::Status LogCalls::Send(grpc::ServerContext& context, const agents::v1::Logs
     return writer.Write(message);
   };
   const engine::LogQuery query{request.follow(), request.tail(), request.since()};
+  const auto is_cancelled = [&context] { return context.IsCancelled(); };
+  if (const std::string& app = request.access_log_of(); !app.empty()) {
+    grpc::Status allowed = authorizer_.ForApplication(context, app, AppPermission::kLook);
+    if (!allowed.ok()) return allowed;
+    const std::vector<std::string> services(request.services().begin(), request.services().end());
+    return ToGrpc(kept_.read_access(model::AppId(app), services, query, write, is_cancelled));
+  }
   const std::string& container = request.container();
   grpc::Status status = authorizer_.ForContainer(context, container, AppPermission::kLook);
-  if (status.ok()) {
-    status = ToGrpc(engine::ReadLogs(docker_, container, query, write,
-                                     [&context] { return context.IsCancelled(); }));
-  }
+  if (status.ok())
+    status = ToGrpc(engine::ReadLogs(docker_, container, query, write, is_cancelled));
   if (status.ok() || has_written) return status;
   // The container may be gone, or its removal may be in progress.
   for (const model::KeptLog& log : kept_.list()) {

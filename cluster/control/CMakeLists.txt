@@ -63,6 +63,7 @@ keelson_library(keelson_control
     images/images.cc
     images/service_image.cc
     routes/certificates.cc
+    routes/proxies.cc
     routes/registry.cc
     routes/routes.cc
     volumes/backups.cc

@@ -37,10 +37,10 @@ std::vector<KeyRange> RangesNamedBy(
       }
       for (const model::RouteSpec& route : spec->routes) {
         for (const char* const port : {"80/", "443/"}) tables[cluster_keys::kPorts].insert(port);
-        tables[cluster_keys::kRoutes].insert(route.host);
-        tables[cluster_keys::kCertificates].insert(route.host);
-        tables[cluster_keys::kCertificates].insert("*." +
-                                                   route.host.substr(route.host.find('.') + 1));
+        for (const char* const table : {cluster_keys::kRoutes, cluster_keys::kCertificates})
+          tables[table].insert({route.host, model::WildcardOver(route.host)});
+        if (const auto target = RedirectTargetOf(route))
+          tables[cluster_keys::kRoutes].insert({target->host, model::WildcardOver(target->host)});
       }
     }
   }

@@ -97,7 +97,10 @@ bool SeemsUnclaimed(const model::ClusterView& view, const AppId& app, const mode
   const auto has_volume = [&id](const auto& host) {
     return host.second.info && host.second.info->HasVolume(id.name);
   };
-  const auto has_domain = [&id](const auto& route) { return route.second.spec.host == id.name; };
+  const auto has_domain = [&id](const auto& route) {
+    const std::string& host = route.second.spec.host;
+    return host == id.name || host == model::WildcardOver(id.name);
+  };
   switch (id.kind) {
     case Kind::kVolume:
       return id.name.starts_with(app.str() + "_") &&

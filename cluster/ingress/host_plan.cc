@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/host_health.h"
+#include "cluster/model/public_address.h"
 #include "cluster/net/ipv4.h"
 
 namespace keelson::haproxy {
@@ -34,6 +35,7 @@ std::string CanaryNameOf(const model::Route& route) {
 // Each container is reached as its own release says, so a rollout may change its port.
 std::vector<Target> TargetsOf(const model::ClusterView& view, const model::Route& route,
                               const std::string& host) {
+  if (route.spec.redirect) return {};
   std::vector<Target> reachable;
   std::vector<Target> others;  // Some packets may still arrive there.
   for (const auto* const entry : view.TasksOf(route.app)) {
@@ -90,6 +92,17 @@ void WeighCanaries(const model::ClusterView& view, std::vector<Target>& targets,
   }
 }
 
+// A container reaches a proxy from its own address, or from one of its host.
+std::set<std::string> OwnAddressesOf(const model::ClusterView& view) {
+  std::set<std::string> addresses;
+  for (const auto& [name, host] : view.hosts()) {
+    if (host.info) addresses.insert({host.info->address, host.info->range});
+    if (const auto address = PublicAddressOf(host.settings)) addresses.insert(*address);
+  }
+  std::erase_if(addresses, [](const std::string& one) { return !model::IsAddressRange(one); });
+  return addresses;
+}
+
 template <typename Record>
 int64_t NewestRevision(const model::ClusterView& view) {
   int64_t newest = 0;
@@ -109,6 +122,8 @@ void Describe(model::Fields<HostPlan>& field) {
   field("routes", &HostPlan::routes, model::kRequired);
   field("certificates", &HostPlan::certificates);
   field("thumbprints", &HostPlan::thumbprints);
+  field.Inline(&HostPlan::setting);
+  field("own_addresses", &HostPlan::own_addresses);
 }
 
 std::string ToJson(const HostPlan& plan) { return model::EncodeText(plan); }
@@ -117,7 +132,8 @@ absl::StatusOr<HostPlan> ReadHostPlan(const std::string& json) {
 }
 
 HostPlan PlanFor(const model::ClusterView& view, const std::string& host) {
-  HostPlan plan;
+  HostPlan plan{.setting = IngressSettingOf(view).proxy};
+  if (!plan.setting.trusted_proxies.empty()) plan.own_addresses = OwnAddressesOf(view);
   for (const auto& [key, record] : view.records().Of<model::Route>()) {
     PlannedRoute& route = plan.routes.emplace_back(PlannedRoute{record});
     std::vector<Target> targets = TargetsOf(view, record, host);
@@ -141,7 +157,7 @@ HostPlan PlanFor(const model::ClusterView& view, const std::string& host) {
       plan.certificates[name] = *certificate->for_hosts;
     const bool is_users =
         certificate != nullptr && certificate->source == model::Certificate::Source::kUser;
-    if (!thumbprint.empty() && !is_users)
+    if (!thumbprint.empty() && !is_users && !name.starts_with("*."))
       plan.thumbprints[name] = absl::WebSafeBase64Escape(thumbprint);
   }
   return plan;
@@ -149,7 +165,8 @@ HostPlan PlanFor(const model::ClusterView& view, const std::string& host) {
 
 int64_t IngressRevisionOf(const model::ClusterView& view) {
   return std::max({NewestRevision<model::Route>(view), NewestRevision<model::Certificate>(view),
-                   NewestRevision<model::Issuer>(view)});
+                   NewestRevision<model::Issuer>(view),
+                   view.RevisionOf(model::IngressSetting::kKeys)});
 }
 
 void CountCanaries(const model::ClusterView& view, const HostPlan& plan, haproxy::Traffic before,

@@ -24,6 +24,8 @@ struct HostPlan {
   std::vector<PlannedRoute> routes = {};
   std::map<std::string, model::SealedValue> certificates = {};  // By the name of a route's host.
   haproxy::Map thumbprints = {};
+  model::ProxySetting setting = {};
+  std::set<std::string> own_addresses = {};  // Only if the setting has trusted proxies.
   friend bool operator==(const HostPlan&, const HostPlan&) = default;
 };
 std::string ToJson(const HostPlan& plan);
@@ -31,7 +33,7 @@ absl::StatusOr<HostPlan> ReadHostPlan(const std::string& json);
 
 HostPlan PlanFor(const model::ClusterView& view, const std::string& host);
 
-// The revision of the newest route, certificate or issuer.
+// The revision of the newest route, certificate, issuer or setting.
 int64_t IngressRevisionOf(const model::ClusterView& view);
 
 // Adds the requests between two measurements to the counts of the running canaries.

@@ -78,16 +78,20 @@ class OpenedValues {
 };
 
 absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& plan,
-                                       const HostProxy::Options& options,
-                                       std::optional<haproxy::FailedUpdate>* failed_update) {
+                                       const HostProxy::Options& options, haproxy::Memory* memory) {
   if (plan.routes.empty()) {
     KEELSON_TRY(RemoveProxy(options));
     return haproxy::Traffic();
   }
   KEELSON_TRY(CreatePrivateDirectory(ProxyDirectory(options)));
   OpenedValues values(kv, ProxyDirectory(options) + "/opened");
-  haproxy::Desired desired{.thumbprints = plan.thumbprints};
+  haproxy::Desired desired{.thumbprints = plan.thumbprints, .own_addresses = plan.own_addresses};
   absl::Status status;
+  if (const auto fault = FaultOf(plan.setting)) {
+    status = absl::InvalidArgumentError("the trusted proxies are not valid: " + *fault);
+  } else {
+    desired.setting = plan.setting;
+  }
   for (const auto& [record, servers, canaries, own, probe_ids] : plan.routes) {
     haproxy::Backend backend{record.spec, !record.users_digest.empty(), servers};
     if (record.for_hosts) {
@@ -99,6 +103,7 @@ absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& pla
       status = absl::InvalidArgumentError("a route is not valid: " + *fault);
       backend = {{record.spec.host, record.spec.path, 1}, true};
     }
+    backend.owner = LogOwnerOf({record.app, record.service});
     if (!model::FaultOf(backend.route)) desired.backends.push_back(std::move(backend));
   }
   for (const auto& [name, sealed] : plan.certificates) {
@@ -106,7 +111,7 @@ absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& pla
     if (!pem.empty()) desired.certificates[name] = std::move(pem);
   }
   status.Update(values.Finish());
-  auto traffic = haproxy::Apply(desired, ProxyDirectory(options), failed_update);
+  auto traffic = haproxy::Apply(desired, ProxyDirectory(options), memory);
   // A full disk is reported elsewhere, and must not stop the proxy.
   if (const std::string text = ToJson(plan);
       ReadFileContent(PlanPath(options)).value_or("") != text) {
@@ -128,24 +133,34 @@ std::optional<model::Millis> StartOfFailure(const std::optional<std::string>& fa
 absl::Status RemoveProxy(const HostProxy::Options& options) {
   std::error_code ignored;
   std::filesystem::remove(PlanPath(options), ignored);
-  std::optional<haproxy::FailedUpdate> unused;
+  haproxy::Memory unused;
   return haproxy::Apply({}, ProxyDirectory(options), &unused).status();
 }
 
 HostProxy::HostProxy(const client::Client& client, agent::Host& host, Options options)
-    : client_(client), loop_(client), host_(host), options_(std::move(options)), worker_(loop_, 1) {
+    : client_(client),
+      loop_(client),
+      host_(host),
+      options_(std::move(options)),
+      requests_(loop_, absl::StrCat(ProxyDirectory(options_), "/", haproxy::kAccessPipe),
+                options_.data_directory + "/access", options_.log),
+      worker_(loop_, 1) {
   if (auto saved = ReadHostPlan(ReadFileContent(PlanPath(options_)).value_or("")); saved.ok())
     plan_ = *std::move(saved);
 }
 
-void HostProxy::Start() { scope_.Spawn(RepeatForever()); }
+void HostProxy::Start() {
+  host_.SetFeature(model::kProxyFeature, absl::OkStatus());
+  requests_.Start();
+  scope_.Spawn(RepeatForever());
+}
 
 void HostProxy::OnViewChanged() {
   changed_ = true;
   if (!std::exchange(applying_, true)) scope_.Spawn(ApplyUntilCurrent());
 }
 
-// This restarts a proxy that has died, and measures the canaries.
+// This restarts a proxy that has died, ends the requests to vanished hosts, and measures the canaries.
 agent::Background HostProxy::RepeatForever() {
   while (true) {
     // The saved plan may be older than the running proxy, so the store gets a moment to respond.
@@ -165,7 +180,7 @@ agent::Background HostProxy::ApplyUntilCurrent() {
     const int64_t revision = trusted ? IngressRevisionOf(view) : 0;
     if (std::exchange(repeats_, false) || plan != plan_ || revision != report_.revision) {
       const auto serve = [this, kv = client_.kv(), plan] {
-        return Serve(kv, plan, options_, &failed_update_);
+        return Serve(kv, plan, options_, &memory_);
       };
       KEELSON_AWAIT_RESULT(result, worker_.Run(serve));
       const auto probe = [this, plan] {
@@ -189,9 +204,10 @@ void HostProxy::Report(const HostPlan& plan, int64_t revision,
   if (error && error != report_.error) options_.log.Warn("can't serve the routes", result.status());
   report_.error = error;
   report_.error_since = StartOfFailure(error, report_.error_since);
-  if (failed_update_ && failed_update_->message != report_.outdated)
-    options_.log.Warn("can't update the proxy", absl::UnknownError(failed_update_->message));
-  report_.outdated = failed_update_ ? std::optional(failed_update_->message) : std::nullopt;
+  const std::optional<haproxy::FailedUpdate>& failed = memory_.failed_update;
+  if (failed && failed->message != report_.outdated)
+    options_.log.Warn("can't update the proxy", absl::UnknownError(failed->message));
+  report_.outdated = failed ? std::optional(failed->message) : std::nullopt;
   report_.outdated_since = StartOfFailure(report_.outdated, report_.outdated_since);
   report_.revision = revision;
   std::set<std::string>& probed = report_.probed.emplace();

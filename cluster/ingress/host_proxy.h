@@ -6,12 +6,13 @@
 #include <string>
 
 #include "cluster/agent/host.h"
+#include "cluster/ingress/access_collector.h"
 #include "cluster/ingress/host_plan.h"
 #include "cluster/ingress/port_probe.h"
 
 namespace keelson::ingress {
 
-// Loop thread only, except for HasApplied. It lives as long as the loop runs anything.
+// Loop thread only, except for HasApplied and access_log. It lives as long as the loop runs anything.
 class HostProxy {
  public:
   struct Options {
@@ -28,6 +29,7 @@ class HostProxy {
 
   // Whether the proxy has been given the store's state at that revision.
   bool HasApplied(int64_t store_revision) const { return applied_ >= store_revision; }
+  const AccessLog& access_log() const { return requests_.access_log(); }
 
  private:
   agent::Background ApplyUntilCurrent();
@@ -39,8 +41,9 @@ class HostProxy {
   const client::EventLoop loop_;
   agent::Host& host_;
   const Options options_;
-  PortProbe ports_;                                     // The worker's.
-  std::optional<haproxy::FailedUpdate> failed_update_;  // The worker's while it applies a plan.
+  AccessCollector requests_;
+  PortProbe ports_;  // The worker's.
+  haproxy::Memory memory_;  // The worker's while it applies a plan.
   engine::Workers worker_;
   std::optional<HostPlan> plan_;  // The last one that was applied.
   bool applying_ = false;

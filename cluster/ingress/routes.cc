@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
+#include "cluster/ingress/redirects.h"
 #include "cluster/model/app_limits.h"
 #include "cluster/model/ownership.h"
 
@@ -92,7 +93,7 @@ absl::Status CheckRoutes(const model::ClusterView& view,
   std::map<std::string, std::string> services;
   for (const auto& [name, spec] : application.services) {
     for (const model::RouteSpec& route : spec->routes) {
-      KEELSON_TRY(CheckReachable(name, *spec, application));
+      if (!route.redirect) KEELSON_TRY(CheckReachable(name, *spec, application));
       if (const auto [first, is_new] = services.emplace(route.name(), name); !is_new) {
         return refusal("the route ", route.name(), " is given twice, for ", first->second,
                        " and for ", name);
@@ -104,6 +105,7 @@ absl::Status CheckRoutes(const model::ClusterView& view,
       }
     }
   }
+  KEELSON_TRY(CheckRedirects(view, application));
   const auto& routes = view.records().Of<Route>();
   if (PublishesWebPort(application) && (!services.empty() || !routes.empty())) {
     return refusal("ports 80 and 443 serve the cluster's routes, such as ",

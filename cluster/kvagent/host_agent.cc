@@ -201,7 +201,9 @@ api::HostServerOptions HostAgent::ServerOptions() {
       .data = data_.Handler(),
       .images = ImageHandler(),
       .kept_logs = {.list = std::bind_front(&LogArchive::List, &host_.kept_logs()),
-                    .read = std::bind_front(&LogArchive::Read, &host_.kept_logs())},
+                    .read = std::bind_front(&LogArchive::Read, &host_.kept_logs()),
+                    .read_access =
+                        std::bind_front(&ingress::AccessLog::Read, &proxy_.access_log())},
       .trash = trash_.Handler(),
       .find_moved_tree = std::bind_front(&MoveAgent::FindTree, &moves_),
       .find_agent =

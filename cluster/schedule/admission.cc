@@ -135,6 +135,21 @@ Decision ClaimAllUses(const std::map<model::AppId, ResourceIds>& used,
   return decision;
 }
 
+// A domain that another application's wildcard covers must keep its owner, whichever of the two
+// returns first. A share of the domain reserves it, and gives no other application any right.
+std::vector<model::Share> SharesOfOwnNames(const model::ClusterView& cluster,
+                                           const ClaimIndex& index) {
+  std::vector<model::Share> shares;
+  for (const auto& [name, claims] : cluster.records().Of<model::Claims>()) {
+    for (const ResourceId& id : claims.owns) {
+      if (id.kind == ResourceId::Kind::kDomain &&
+          index.OwnerOf({id.kind, model::WildcardOver(id.name)}).value_or(claims.app) != claims.app)
+        shares.push_back({claims.app, id, claims.app});
+    }
+  }
+  return shares;
+}
+
 // A refusal leads to one of these steps.
 bool MayBeRefusal(const model::RolloutStatus& status) {
   using State = model::RolloutStatus::Step;
@@ -292,6 +307,8 @@ Decision RestoreOwners(model::ClusterView saved, model::Millis now) {
         shares.try_emplace(use.record_name(), use);
     }
   }
+  for (const model::Share& share : SharesOfOwnNames(saved, index))
+    shares.try_emplace(share.record_name(), share);
   for (const auto& [name, share] : shares) {
     if (index.OwnerOf(share.resource) == share.owner)
       decision.actions.push_back(WriteOfRecord(name, share));

@@ -122,6 +122,11 @@ std::optional<model::Share> ClaimIndex::MissingShare(const model::AppId& app,
   const auto own = counted_.find(app);
   if (own != counted_.end() && own->second.Has(resource)) return std::nullopt;
   const std::optional<model::AppId> owner = OwnerOf(resource);
+  // A new name takes its visitors away from the wildcard that covers it.
+  if (!owner && resource.kind == model::ResourceId::Kind::kDomain) {
+    const model::ResourceId wildcard{resource.kind, model::WildcardOver(resource.name)};
+    if (wildcard != resource) return MissingShare(app, wildcard);
+  }
   if (!owner || owner == app) return std::nullopt;
   const auto* const published = view_.records().Find<model::Claims>({owner->str()});
   for (const model::AppId& user : {app, model::AppId(model::Share::kAllApps)}) {

@@ -2,6 +2,7 @@
 
 #include <ostream>
 
+#include "absl/strings/str_cat.h"
 #include "base/escape.h"
 #include "base/json.h"
 #include "cluster/control/cluster_reader.h"
@@ -24,10 +25,14 @@ ExitCode ShowOutcome(Invocation& invocation, const absl::Status& status,
   return kOk;
 }
 
+std::string DestinationText(const model::Route& route) {
+  return route.spec.redirect.value_or(absl::StrCat(route.service, ":", route.spec.port));
+}
+
 bool PrintRoutes(const std::vector<model::RouteState>& states, std::ostream& out) {
   bool serve = true;
   for (const model::RouteState& state : states) {
-    out << state.url() << " -> " << state.route.service << ":" << state.route.spec.port
+    out << state.url() << " -> " << DestinationText(state.route)
         << (state.problem ? ": " + EscapeMessage(state.problem->message) : "") << "\n";
     serve &= !state.problem || state.problem->kind == model::RouteProblem::Kind::kWarning;
   }

@@ -9,6 +9,9 @@
 
 namespace keelson::kvctl {
 
+// The service with its port, or the URL of a redirect.
+std::string DestinationText(const model::Route& route);
+
 // One line for each. Returns whether all of them serve.
 bool PrintRoutes(const std::vector<model::RouteState>& states, std::ostream& out);
 std::string RoutesJson(const std::vector<model::RouteState>& states);

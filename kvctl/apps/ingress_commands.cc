@@ -8,6 +8,7 @@
 #include "cluster/model/codec.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/edge_output.h"
+#include "kvctl/apps/proxy_flags.h"
 #include "kvctl/cli/text_input.h"
 
 namespace keelson::kvctl {
@@ -25,8 +26,7 @@ ExitCode RunIngressLs(Invocation& invocation) {
     const model::Route& route = state.route;
     std::vector<std::string> access = route.spec.allow;
     if (!route.users_digest.empty()) access.emplace_back("login");
-    answer.rows.push_back({state.url(), route.app.str(),
-                           absl::StrCat(route.service, ":", route.spec.port),
+    answer.rows.push_back({state.url(), route.app.str(), DestinationText(route),
                            access.empty() ? "public" : absl::StrJoin(access, ", "),
                            state.problem ? state.problem->message : ""});
     absl::StrAppend(&answer.plain, state.url(), "\n");
@@ -58,14 +58,21 @@ ExitCode RunIngressSet(Invocation& invocation) {
       setting.acme_url = url.empty() ? model::IngressSetting().acme_url : url;
     if (flags.Given("acme-url") || flags.Given("acme-cacert")) setting.acme_ca = *ca;
     if (flags.Given("acme-email")) setting.acme_email = email;
+    ApplyProxyFlags(flags, &setting.proxy);
   };
   const Session session(invocation);
+  if (const absl::Status valid = CheckProxyFlags(session); !valid.ok())
+    return absl::IsInvalidArgument(valid) ? invocation.Misused(std::string(valid.message()))
+                                          : invocation.Report(valid);
   const auto setting = control::EditIngressSetting(session.context(), edit).Get();
   if (!setting.ok()) return session.ReportFailedChange(setting.status());
+  if (const absl::Status applied = AwaitProxyFlags(session); !applied.ok())
+    return session.ReportFailedChange(applied);
   invocation.writer().Show(
-      Answer{.plain = absl::StrCat("labels: ", setting->labels ? "true" : "false",
-                                   "\nprobe: ", setting->probe ? "true" : "false", "\nacme-url: ",
-                                   setting->acme_url, "\nacme-email: ", setting->acme_email, "\n"),
+      Answer{.plain = absl::StrCat(
+                 "labels: ", setting->labels ? "true" : "false",
+                 "\nprobe: ", setting->probe ? "true" : "false", "\nacme-url: ", setting->acme_url,
+                 "\nacme-email: ", setting->acme_email, "\n", ProxySettingText(setting->proxy)),
              .json = model::EncodeText(*setting)});
   return kOk;
 }
@@ -88,14 +95,15 @@ std::vector<Command> IngressCommands() {
                   "application at its next\n`kvctl up`. A change of --acme-url orders all "
                   "certificates again. It needs an admin.\n",
        .examples =
-           "  kvctl ingress set --acme-email ops@example.com\n  kvctl ingress set --labels=false\n",
-       .flags = {{"labels", kBool, "", "Make routes from Traefik's labels and from VIRTUAL_HOST"},
-                 {"probe", kBool, "", "Order a certificate only if its name leads to the cluster"},
-                 {"acme-url", kString, "URL",
-                  "The directory of the ACME server; \"\" means Let's Encrypt"},
-                 {"acme-cacert", kString, "FILE",
-                  "The CA of that server, if the hosts do not trust it"},
-                 {"acme-email", kString, "ADDRESS", "The contact of the ACME account"}},
+           "  kvctl ingress set --acme-email ops@example.com\n  kvctl ingress set --labels=false\n"
+           "  kvctl ingress set --trusted-proxies 10.0.0.2 --proxy-protocol\n",
+       .flags = WithProxyFlags(
+           {{"labels", kBool, "", "Make routes from Traefik's labels and from VIRTUAL_HOST"},
+            {"probe", kBool, "", "Order a certificate only if its name leads to the cluster"},
+            {"acme-url", kString, "URL",
+             "The directory of the ACME server; \"\" means Let's Encrypt"},
+            {"acme-cacert", kString, "FILE", "The CA of that server, if the hosts do not trust it"},
+            {"acme-email", kString, "ADDRESS", "The contact of the ACME account"}}),
        .run = RunIngressSet}};
 }
 

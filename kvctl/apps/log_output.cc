@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/control/containers/logs.h"
+#include "cluster/control/routes/proxies.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/remote_terminal.h"
 
@@ -23,7 +24,8 @@ std::string LogName(const TaskLocation& task) {
 
 void ReportMissingLog(const Invocation& invocation, const TaskLocation& task,
                       const absl::Status& cause) {
-  invocation.err() << LogName(task) << " on " << task.host.name
+  const bool names_host = task.container.empty();
+  invocation.err() << LogName(task) << (names_host ? "" : " on " + task.host.name)
                    << ": its log is missing: " << cause.message() << "\n";
 }
 
@@ -91,8 +93,8 @@ ExitCode ShowLogs(Session& session, const model::AppId& app,
                   const std::vector<std::string>& services, const api::LogOptions& options,
                   const LogStyle& style) {
   const Invocation& invocation = session.invocation();
-  KVCTL_TRY_VALUE(invocation, tasks,
-                  control::FindLogSources(session.context(), app, services).Get());
+  const auto find = options.access ? control::FindAccessLogs : control::FindLogSources;
+  KVCTL_TRY_VALUE(invocation, tasks, find(session.context(), app, services).Get());
   if (options.follow) {
     LogPrinter printer(invocation, style);
     for (const TaskLocation& task : tasks) printer.Reserve(task);
@@ -105,7 +107,8 @@ ExitCode ShowLogs(Session& session, const model::AppId& app,
     };
     const auto ended = session.WaitInterruptibly(
         control::FollowLogs(session.context(), app, services, options, print, report));
-    if (ended) return invocation.Report(ended->status());
+    if (ended && !options.access) return invocation.Report(ended->status());
+    if (ended) EndProcess(invocation, invocation.Report(ended->status()));
     // The streams from the agents cannot be cancelled, and they use the session.
     EndProcess(invocation, invocation.is_compose() ? kComposeInterrupted : kOk);
   }

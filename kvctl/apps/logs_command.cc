@@ -20,6 +20,8 @@ absl::StatusOr<std::optional<api::LogOptions>> LogOptionsOf(const Invocation& in
   if (options.follow && (flags.IsOn("previous") || flags.Given("until"))) {
     return absl::InvalidArgumentError("--previous and --until cannot be combined with --follow");
   }
+  if (flags.IsOn("access") && (flags.IsOn("previous") || flags.Given("index")))
+    return absl::InvalidArgumentError("--previous and --index cannot be combined with --access");
   if (!flags.String("since").empty()) {
     KEELSON_TRY_VALUE(since, ParseMoment(flags.String("since"), absl::Now()));
     options.since = absl::ToUnixSeconds(since);
@@ -50,6 +52,7 @@ absl::StatusOr<int> Logs(Session& session) {
   if (!invocation.is_compose()) {
     const auto app = ProjectName(invocation);
     if (!app.ok()) return absl::InvalidArgumentError(app.status().message());
+    if (flags.Bool("access")) options->access = {app->str(), invocation.arguments()};
     const auto show = flags.Bool("previous") ? ShowPreviousLogs : ShowLogs;
     return show(session, *app, invocation.arguments(), *options, style);
   }
@@ -75,10 +78,14 @@ std::vector<Command> LogsCommands() {
            "After a rollback, the output includes the containers that failed. Hosts keep the "
            "last 2,000\n"
            "lines of removed containers for three days; --previous prints those.\n",
-       .examples = "  kvctl logs\n  kvctl logs -f --tail 20 web\n",
+       .examples =
+           "  kvctl logs\n  kvctl logs -f --tail 20 web\n  kvctl logs --access -t --since 1h\n",
        .flags = WithProjectFlags(WithComposeFlags(
            "logs", {{.name = "previous",
                      .help = "print the logs of failed and replaced containers instead",
+                     .fallback = "false"},
+                    {.name = "access",
+                     .help = "print the requests to the application's routes instead",
                      .fallback = "false"}})),
        .max_arguments = -1,
        .run = RunVerb<Logs>}};

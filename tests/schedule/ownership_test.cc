@@ -216,5 +216,38 @@ TEST_F(OwnershipTest, AfterARecoveryAUseWithoutAShareReturnsEvenBeforeItsOwner) 
   EXPECT_EQ(cluster_.StatusOf("shop").step, Step::kReady);
 }
 
+class WildcardOwnershipTest : public OwnershipTest {
+ protected:
+  static constexpr char kTenant[] = R"("routes":[{"host":"blog.shop.test","port":80}])";
+
+  WildcardOwnershipTest() { Upgrade(); }
+  void UpWildcard() { Up(R"("web":{"image":"a","routes":[{"host":"*.shop.test","port":80}]})"); }
+};
+
+TEST_F(WildcardOwnershipTest, ANameBelowAnothersWildcardNeedsAShare) {
+  UpWildcard();
+  UpBlog(kTenant);
+  EXPECT_EQ(Blog().step, Step::kFailed);
+  EXPECT_THAT(Blog().message, HasSubstr("kvctl share add domain *.shop.test blog"));
+  Share("shop", "domain/*.shop.test", "blog");
+  EXPECT_EQ(Blog().step, Step::kReady);
+}
+
+TEST_F(WildcardOwnershipTest, ANameThatIsOlderThanTheWildcardKeepsItsOwnerAlsoInARecovery) {
+  UpBlog(kTenant);
+  UpWildcard();
+  UpBlog(absl::StrCat(kTenant, R"(,"hostname":"changed")"));
+  EXPECT_EQ(Blog().step, Step::kReady);
+  const schedule::Decision restored = schedule::RestoreOwners(cluster_.view(), 1);
+  Down("shop");
+  Down("blog");
+  cluster_.Make(restored, SIZE_MAX);
+  cluster_.Settle();
+  UpWildcard();
+  UpBlog(kTenant);
+  EXPECT_EQ(Blog().step, Step::kReady);
+  EXPECT_EQ(cluster_.StatusOf("shop").step, Step::kReady);
+}
+
 }  // namespace
 }  // namespace keelson

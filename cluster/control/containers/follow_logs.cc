@@ -11,6 +11,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/containers/logs.h"
+#include "cluster/control/routes/proxies.h"
 #include "cluster/control/waits/cluster_watch.h"
 
 namespace keelson::control {
@@ -101,6 +102,14 @@ class FollowedLog {
   std::optional<std::string> last_time_at_failure_;
 };
 
+// A source without a container is a proxy, whose log can always get new lines.
+model::TaskStatus StatusOfSource(const model::ClusterView& view, const TaskLocation& task) {
+  if (task.container.empty()) return {.running = true};
+  const auto& status = view.tasks().at({task.host.name, task.allocation}).status;
+  KEELSON_CHECK(status.has_value(), "a located task has a status");
+  return *status;
+}
+
 }  // namespace
 
 Future<Done> FollowLogs(const Context& context, AppId app, std::vector<std::string> services,
@@ -116,12 +125,16 @@ Future<Done> FollowLogs(const Context& context, AppId app, std::vector<std::stri
     // Open streams do not need the store, so they outlast its failure.
     if (!refreshed.ok() && logs.empty()) co_return refreshed.status();
     if (refreshed.ok()) {
-      for (const TaskLocation& task : LocateTasks(watch.view(), app, services)) {
-        const auto& status = watch.view().tasks().at({task.host.name, task.allocation}).status;
-        KEELSON_CHECK(status.has_value(), "a located task has a status");
+      const auto sources = options.access ? LocateAccessLogs(watch.view(), app)
+                                          : LocateTasks(watch.view(), app, services);
+      if (!sources.ok()) {
+        sink->Close();
+        co_return sources.status();
+      }
+      for (const TaskLocation& task : *sources) {
         FollowedLog& log =
             logs.try_emplace({task.host.name, task.container}, sink, options).first->second;
-        log.Poll(**context.agents, task, *status);
+        log.Poll(**context.agents, task, StatusOfSource(watch.view(), task));
       }
       options.tail = 0;  // a container that starts later is shown from its first line
     }

@@ -52,6 +52,7 @@ using MissingLogCallback = std::function<void(const TaskLocation& task, const ab
 // is cancelled. `on_missing` is called once for each interruption of a log. The callbacks run on
 // any thread, one at a time, and never after the future is ready. The streams from the agents stay
 // open until their next line arrives, so `context.agents` must live at least that long.
+// With `options.access`, the lines are those of the hosts' proxies.
 Future<Done> FollowLogs(const Context& context, AppId app, std::vector<std::string> services,
                         api::LogOptions options, LogCallback on_line,
                         MissingLogCallback on_missing);

@@ -1,5 +1,6 @@
 #include "cluster/control/routes/routes.h"
 
+#include "absl/algorithm/container.h"
 #include "cluster/ingress/labels.h"
 #include "cluster/ingress/routes.h"
 #include "cluster/schedule/service.h"
@@ -14,11 +15,13 @@ absl::Status ResolveRoutes(const model::ClusterView& view, model::ApplicationSpe
   if (IngressSettingOf(view).labels && !has_proxy) status = ingress::AddRoutesOfLabels(application);
   status.Update(ingress::CheckRoutes(view, *application));
   for (const auto& [name, spec] : application->services) {
-    if (!spec->canary || (!spec->routes.empty() && !schedule::ServiceOf(name, spec).stop_first))
-      continue;
-    status.Update(
-        absl::FailedPreconditionError(name + " has x-canary, so it needs a route, and its old and "
-                                             "new containers must be able to run side by side"));
+    const bool has_port = !absl::c_all_of(
+        spec->routes, [](const model::RouteSpec& route) { return route.redirect.has_value(); });
+    if (!spec->canary || (has_port && !schedule::ServiceOf(name, spec).stop_first)) continue;
+    status.Update(absl::FailedPreconditionError(
+        name +
+        " has x-canary, so it needs a route with a port, and its old and "
+        "new containers must be able to run side by side"));
   }
   return status.ok() ? status : Refused(status);
 }

@@ -6,12 +6,16 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "base/check.h"
+#include "cluster/drivers/haproxy/frontend.h"
 #include "cluster/model/digest.h"
 
 namespace keelson::haproxy {
 namespace {
 
 // Without `noreuseport`, HAProxy could share the ports with another program unnoticed.
+// A buffer must hold all headers of a message. Before 3.1, HAProxy has a fixed window for uploads
+// over HTTP/2. The keep-alives end the connections to a vanished host that have nothing to send;
+// silence_watch.h covers the others.
 constexpr char kGlobal[] = R"(global
   description @ID@
   user haproxy
@@ -22,6 +26,11 @@ constexpr char kGlobal[] = R"(global
   hard-stop-after 24h
   ssl-default-bind-options ssl-min-ver TLSv1.2
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
+  tune.bufsize 40960
+  tune.http.maxhdr 500
+.if version_before(3.1)
+  tune.h2.initial-window-size 1048576
+.endif
 defaults
   mode http
   balance roundrobin
@@ -29,6 +38,10 @@ defaults
   option idle-close-on-response
   retries 3
   retry-on conn-failure empty-response
+  option srvtcpka
+  srvtcpka-idle 5s
+  srvtcpka-intvl 1s
+  srvtcpka-cnt 5
   timeout connect 2s
   timeout http-request 30s
   timeout http-keep-alive 75s
@@ -42,54 +55,7 @@ backend unknown
   http-request return status 404 content-type text/plain string "No route has this name and path.\n"
 )";
 
-// If a container closes its connection without a response, HAProxy tells the client to repeat the
-// request, unless the request was the first of an HTTP/1.1 connection. So a request that may have
-// an effect passes through such a connection, and its client gets 502.
-constexpr char kRelay[] = R"(backend to_relay
-  option http-server-close
-  http-request set-header x-forwarded-route %[var(req.route)]
-  server relay /relay send-proxy-v2
-frontend relay
-  bind @DIR@/empty/relay accept-proxy user haproxy mode 600
-  http-request set-var(req.route) req.fhdr(x-forwarded-route)
-  http-request del-header x-forwarded-route
-  http-request disable-l7-retry
-  use_backend %[var(req.route)]
-  default_backend unknown
-)";
-
-// The route is chosen by the path as an application would decode it, so that another spelling does
-// not get past the login of a route. Only requests without an effect are repeated.
-constexpr char kRouting[] =
-    R"(  http-request set-var(req.host) req.fhdr(host),field(1,:),lower,rtrim(.)
-  http-request set-var(req.path) path,url_dec,concat(/)
-  acl ambiguous var(req.path) -m sub /../ /./
-  acl ambiguous var(req.host) -m sub /
-  http-request deny status 400 if ambiguous || !{ var(req.path) -m beg / }
-  http-request set-var(req.path) var(req.path),regsub(//+,/,g) if { path,url_dec -m sub // }
-  http-request del-header x-forwarded -m beg
-  http-request del-header x_forwarded -m beg
-  http-request del-header x_real_ip
-  http-request del-header forwarded
-  http-request set-header x-real-ip %[src]
-  http-request add-header x-forwarded-proto @SCHEME@
-  http-request add-header x-forwarded-host %[req.fhdr(host)]
-  http-request add-header x-forwarded-port @PORT@
-  http-request disable-l7-retry unless METH_GET
-@CHALLENGES@  option forwardfor
-  http-request set-var(req.route) var(req.host),concat(,req.path),map_beg(@DIR@/@SCHEME@.map)
-  acl repeatable method GET HEAD OPTIONS
-  acl grpc req.fhdr(content-type) -m beg application/grpc
-  use_backend to_relay if !repeatable !grpc !{ var(req.route) -m str redirect }
-  use_backend %[var(req.route)]
-  default_backend unknown
-)";
-
-constexpr char kChallenges[] =
-    "  acl challenge path_reg '^/[.]well-known/acme-challenge/[-_A-Za-z0-9]{22,128}$'\n"
-    "  http-request set-var(req.thumbprint) var(req.host),map(@DIR@/acme.map) if challenge\n"
-    "  http-request return status 200 content-type text/plain"
-    " lf-string %[path,field(4,/)].%[var(req.thumbprint)] if { var(req.thumbprint) -m found }\n";
+constexpr char kHttpMap[] = "http.map";
 
 std::string ShortDigest(const std::string& text) { return model::HexDigest(text, 12); }
 
@@ -100,19 +66,16 @@ std::string MapKey(const model::RouteSpec& route) {
 }
 
 bool HasRules(const Backend& backend) {
-  return backend.needs_login || backend.route.strip_path || !backend.route.allow.empty();
+  const model::RouteSpec& route = backend.route;
+  return backend.needs_login || route.strip_path || !route.allow.empty() || route.redirect;
 }
 
-std::string Frontend(const std::string& scheme, const Site& site) {
-  const bool tls = scheme == "https";
-  const std::string port = tls ? "443" : "80";
-  const char* const options =
-      tls ? " ssl crt-list @DIR@/certificates strict-sni alpn h2,http/1.1\n" : "\n";
-  std::string text = absl::StrCat("frontend ", scheme, "\n  bind 0.0.0.0:", port, options);
-  if (site.ipv6) absl::StrAppend(&text, "  bind :::", port, " v6only", options);
-  return text + absl::StrReplaceAll(kRouting, {{"@SCHEME@", scheme},
-                                               {"@PORT@", port},
-                                               {"@CHALLENGES@", tls ? "" : kChallenges}});
+std::string StripRules(const model::RouteSpec& route) {
+  const absl::string_view prefix = absl::StripSuffix(route.path, "*");
+  // Another spelling of the prefix has chosen this route, too, but would not be removed.
+  return absl::StrCat("  http-request deny status 400 unless { path -m beg ", prefix,
+                      " }\n  http-request add-header x-forwarded-prefix ", prefix,
+                      "\n  http-request replace-path '^", prefix, "/?(.*)' '/\\1'\n");
 }
 
 std::string BackendHead(const std::string& name, const Backend& backend) {
@@ -130,20 +93,40 @@ std::string BackendHead(const std::string& name, const Backend& backend) {
     absl::StrAppend(&text, "  http-request auth realm ", route.host, " unless { http_auth(", name,
                     ") }\n");
   }
-  if (!route.strip_path) return text;
-  const absl::string_view prefix = absl::StripSuffix(route.path, "*");
-  // Another spelling of the prefix has chosen this route, too, but would not be removed.
-  absl::StrAppend(&text, "  http-request deny status 400 unless { path -m beg ", prefix, " }\n");
-  return absl::StrCat(text, "  http-request add-header x-forwarded-prefix ", prefix,
-                      "\n  http-request replace-path '^", prefix, "/?(.*)' '/\\1'\n");
+  if (route.strip_path) text += StripRules(route);
+  if (route.redirect)
+    absl::StrAppend(&text, "  http-request redirect prefix ", *route.redirect, " code 308\n");
+  return text;
+}
+
+// Another application may own the wildcard, so it gets no path of a name that has a route.
+void CloseNamesToWildcards(const Desired& desired, Layout* layout) {
+  std::set<std::string> hosts;
+  for (const Backend& backend : desired.backends) hosts.insert(backend.route.host);
+  for (const std::string& host : hosts) {
+    if (!hosts.contains(model::WildcardOver(host))) continue;
+    for (const char* const file : {kHttpMap, kHttpsMap})
+      layout->maps[file].try_emplace(host + "/", "unknown");
+  }
+}
+
+// The longest prefix decides. A range that only happens to include the cluster's own addresses must
+// not let its containers name any client.
+Map TrustedMap(const Desired& desired) {
+  Map map;
+  for (const std::string& address : desired.own_addresses) map[address] = "no";
+  for (const std::string& range : desired.setting.trusted_proxies) {
+    const bool is_ipv4 = range.find(':') == std::string::npos;
+    map[is_ipv4 ? std::string(absl::StripSuffix(range, "/32")) : range] = "yes";
+  }
+  return map;
 }
 
 enum class Servers { kLeftOut, kListed };
 
 std::string Text(const Layout& layout, const Site& site, const std::string& id, Servers servers) {
-  std::string text = absl::StrReplaceAll(
-      absl::StrCat(kGlobal, kRelay, Frontend("http", site), Frontend("https", site)),
-      {{"@ID@", id}, {"@DIR@", site.directory}});
+  std::string text = absl::StrReplaceAll(absl::StrCat(kGlobal, FrontendsText(layout.setting, site)),
+                                         {{"@ID@", id}, {"@DIR@", site.directory}});
   for (const auto& [name, backend] : layout.backends) {
     text += BackendHead(name, backend != nullptr ? *backend : Backend());
     if (backend == nullptr || servers == Servers::kLeftOut) continue;
@@ -165,7 +148,8 @@ std::string Server::Settings() const {
 }
 
 Layout LayOut(const Desired& desired, const Map& assigned, size_t spares) {
-  Layout layout;
+  KEELSON_CHECK(!model::FaultOf(desired.setting), "a setting stays text in the configuration");
+  Layout layout{.setting = desired.setting};
   // A backend that loses its route now may still have requests, so it is not used again at once.
   std::set<std::string> taken;
   for (const auto& [key, name] : assigned) taken.insert(name);
@@ -180,8 +164,11 @@ Layout LayOut(const Desired& desired, const Map& assigned, size_t spares) {
     }
     layout.backends[name] = &backend;
     layout.maps[kHttpsMap][key] = name;
-    layout.maps["http.map"][key] = backend.route.uses_tls() ? "redirect" : name;
+    layout.maps[kHttpMap][key] = backend.route.uses_tls() ? "redirect" : name;
+    if (desired.setting.access_log) layout.maps["owners.map"][key] = backend.owner;
   }
+  CloseNamesToWildcards(desired, &layout);
+  if (!desired.setting.trusted_proxies.empty()) layout.maps["trusted.map"] = TrustedMap(desired);
   for (spares = std::max<size_t>(spares, 64); spares < next;) spares *= 2;
   for (size_t i = 0; i < spares; ++i) layout.backends.try_emplace(absl::StrCat("spare_", i));
   layout.maps["acme.map"] = desired.thumbprints;

@@ -2,10 +2,11 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "cluster/model/route_spec.h"
+#include "cluster/model/ingress_records.h"
 
 namespace keelson::haproxy {
 
@@ -25,6 +26,7 @@ struct Backend {
   model::RouteSpec route = {};
   bool needs_login = false;  // If the route has no users then, every client is refused.
   std::vector<Server> servers = {};
+  std::string owner = "-";  // One word, with which its lines of the access log begin.
 };
 
 using Map = std::map<std::string, std::string>;
@@ -33,15 +35,21 @@ struct Desired {
   std::vector<Backend> backends = {};  // REQUIRES: model::FaultOf finds nothing in their routes.
   Map certificates = {};               // By domain name: the chain and the key.
   Map thumbprints = {};                // By domain name, for the challenges of ACME.
+  model::ProxySetting setting = {};    // REQUIRES: model::FaultOf finds nothing in it.
+  std::set<std::string> own_addresses = {};  // Those of the hosts, and the containers' range.
 };
 
 inline constexpr char kHttpsMap[] = "https.map";
+// A named pipe in the directory. Each line is `OWNER MICROSECONDS-SINCE-1970 TEXT`, and the owner
+// of a request without a route is `-`.
+inline constexpr char kAccessPipe[] = "access";
 
 // The names that HAProxy knows things by. It points into a Desired.
 struct Layout {
   std::map<std::string, const Backend*> backends = {};  // A spare one is null.
   std::map<std::string, Map> maps = {};                 // By file.
   Map certificates = {};                                // By file: the domain name.
+  model::ProxySetting setting = {};
 };
 
 // `assigned` is the running kHttpsMap: a route keeps its backend. `spares` is their present number.

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
@@ -67,10 +68,14 @@ absl::Status AwaitNewProcess(const Site& site, std::optional<int> former) {
 }
 
 absl::Status WriteFiles(const Desired& desired, const Layout& layout, const Site& site) {
-  // HAProxy cannot delete the first certificate of a list, so that one serves no name.
+  // The first certificate of the list serves the clients that ask for no name, or for one without a
+  // certificate. Browsers refuse it, but CAs and the health checks of balancers do not verify it.
   const web::Key key = web::Key::Generate();
+  const absl::Time now = absl::Now();
+  KEELSON_TRY_VALUE(fallback,
+                    key.Issue(key.MakeAuthority({"invalid"}, now), "default.invalid", now));
   Map files = {{"haproxy.cfg", ConfigText(layout, site)},
-               {"pem/default.pem", key.MakeAuthority({"invalid"}, absl::Now()) + key.Pem()},
+               {"pem/default.pem", fallback},
                {"certificates", site.directory + "/pem/default.pem default.invalid\n"}};
   for (const auto& [file, map] : layout.maps)
     files[file] = absl::StrJoin(map, "\n", absl::PairFormatter(" ")) + "\n";
@@ -80,6 +85,9 @@ absl::Status WriteFiles(const Desired& desired, const Layout& layout, const Site
   }
   for (const char* const below : {"", "/empty", "/pem"})
     KEELSON_TRY(CreatePrivateDirectory(site.directory + below));
+  const std::string pipe = absl::StrCat(site.directory, "/", kAccessPipe);
+  if (mkfifo(pipe.c_str(), 0600) != 0 && errno != EEXIST)
+    return absl::ErrnoToStatus(errno, "cannot create " + pipe);
   // After its chroot, the user haproxy connects to a socket in there.
   std::error_code ignored;
   std::filesystem::permissions(site.directory + "/empty", std::filesystem::perms::others_exec,
@@ -98,8 +106,10 @@ absl::Status Load(const Desired& desired, const Layout& layout, const Site& site
   std::vector<std::string> words = {"haproxy", "-D", "-f", site.directory + "/haproxy.cfg"};
   if (former)
     words.insert(words.end(), {"-x", site.directory + "/socket", "-sf", absl::StrCat(*former)});
-  // The first alert names the cause, and it is neither the first nor the last line.
-  words.insert(words.begin(), {"sh", "-c", R"(exec "$@" 2>&1)", "sh"});
+  // The first alert names the cause, and it is neither the first nor the last line. HAProxy also
+  // holds the reading end of the pipe, which therefore keeps its lines while the agent restarts.
+  words.insert(words.begin(), {"sh", "-c", R"(pipe=$1; shift; exec "$@" 2>&1 3<>"$pipe")", "sh",
+                               absl::StrCat(site.directory, "/", kAccessPipe)});
   std::string output;
   const auto collect = [&output](std::string_view part) {
     return output.append(part).size() < (1U << 20);
@@ -131,9 +141,44 @@ std::optional<FailedUpdate> UpdateProgram(const Desired& desired, const Layout& 
   return FailedUpdate{site.program, std::string(loaded.message()), start + delay};
 }
 
+using Backends = std::map<std::string, ServerStates>;
+
+std::set<std::string> SilentAddresses(const Desired& desired, const Backends& present,
+                                      SilenceWatch& watch) {
+  std::map<std::string, SilenceWatch::Target> targets;
+  for (const Backend& backend : desired.backends) {
+    for (const Server& server : backend.servers) targets[server.address] = {server.port};
+  }
+  for (const auto& [backend, servers] : present) {
+    for (const auto& [name, state] : servers) {
+      if (state.open > 0 && state.port != 0) targets[state.address] = {state.port, true};
+    }
+  }
+  const auto uptime = std::chrono::steady_clock::now().time_since_epoch();
+  return watch.Poll(targets, absl::UnixEpoch() + absl::FromChrono(uptime));
+}
+
+// A silent server is taken out first, so that no request is repeated on it.
+absl::Status FollowContainers(const Runtime& runtime, const Layout& layout, Backends& present,
+                              const std::set<std::string>& silent) {
+  absl::Status status;
+  for (const auto& [name, backend] : layout.backends) {
+    std::vector<Server> wanted = backend != nullptr ? backend->servers : std::vector<Server>();
+    std::erase_if(wanted, [&silent](const Server& one) { return silent.contains(one.address); });
+    status.Update(runtime.SetServers(name, wanted, present[name]));
+  }
+  for (const auto& [backend, servers] : present) {
+    for (const auto& [name, state] : servers) {
+      if (state.open > 0 && silent.contains(state.address))
+        status.Update(runtime.EndRequests(backend, name));
+    }
+  }
+  return status;
+}
+
 absl::StatusOr<Traffic> Change(const Desired& desired, const Site& site,
-                               const std::string& description, int process,
-                               std::optional<FailedUpdate>& failed) {
+                               const std::string& description, int process, Memory& memory) {
+  std::optional<FailedUpdate>& failed = memory.failed_update;
   const std::pair<std::string, std::string> running = absl::StrSplit(description, ' ');
   const auto& [frame, program] = running;
   const bool is_outdated = program != site.program || UsesReplacedLibrary(process);
@@ -159,9 +204,9 @@ absl::StatusOr<Traffic> Change(const Desired& desired, const Site& site,
   Traffic traffic;
   for (const auto& [name, backend] : layout.backends) {
     if (backend != nullptr) traffic[backend->route.name()] = servers[name];
-    status.Update(runtime.SetServers(
-        name, backend != nullptr ? backend->servers : std::vector<Server>(), servers[name]));
   }
+  const std::set<std::string> silent = SilentAddresses(desired, servers, memory.silence);
+  status.Update(FollowContainers(runtime, layout, servers, silent));
   for (const auto& [file, map] : layout.maps) status.Update(runtime.SetMap(file, map));
   status.Update(runtime.SetCertificates(layout, desired));
   KEELSON_TRY(status);
@@ -171,7 +216,7 @@ absl::StatusOr<Traffic> Change(const Desired& desired, const Site& site,
 }  // namespace
 
 absl::StatusOr<Traffic> Apply(const Desired& desired, const std::string& directory,
-                              std::optional<FailedUpdate>* failed_update) {
+                              Memory* memory) {
   auto info = Runtime(directory).Info();
   if (!info.ok() && !absl::IsNotFound(info.status())) return info.status();
   int process = 0;
@@ -186,8 +231,8 @@ absl::StatusOr<Traffic> Apply(const Desired& desired, const std::string& directo
   }
   const Site site{directory, std::filesystem::exists("/proc/net/if_inet6", ignored),
                   InstalledProgram()};
-  if (info.ok()) return Change(desired, site, (*info)["description"], process, *failed_update);
-  failed_update->reset();
+  if (info.ok()) return Change(desired, site, (*info)["description"], process, *memory);
+  memory->failed_update.reset();
   KEELSON_TRY(Load(desired, LayOut(desired, {}, 0), site, std::nullopt));
   return Traffic();
 }

@@ -6,6 +6,7 @@
 
 #include "absl/time/time.h"
 #include "cluster/drivers/haproxy/runtime.h"
+#include "cluster/drivers/haproxy/silence_watch.h"
 
 namespace keelson::haproxy {
 
@@ -18,9 +19,14 @@ struct FailedUpdate {
   absl::Time retry_at = {};
 };
 
+// The caller keeps it from one call of Apply to the next.
+struct Memory {
+  std::optional<FailedUpdate> failed_update = {};
+  SilenceWatch silence = {};
+};
+
 // Without a backend, it stops the process and deletes `directory`.
-// The caller keeps `failed_update` from one call to the next.
-absl::StatusOr<Traffic> Apply(const Desired& desired, const std::string& directory,
-                              std::optional<FailedUpdate>* failed_update);
+// Call it every second, so that it ends the requests to vanished hosts in time.
+absl::StatusOr<Traffic> Apply(const Desired& desired, const std::string& directory, Memory* memory);
 
 }  // namespace keelson::haproxy

@@ -42,12 +42,17 @@ ServerState StateIn(const Row& head, const Row& row) {
   int64_t responses = 0;
   for (const char* const kind : {"hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx"})
     responses += number(kind);
+  const std::pair<std::string, std::string> endpoint = absl::StrSplit(text("addr"), ':');
+  int64_t port = 0;
+  if (!absl::SimpleAtoi(endpoint.second, &port)) port = 0;
   return {.enabled = !text("status").starts_with("MAINT"),
           .weight = number("uweight"),
           .requests = number("stot"),
           .errors = number("hrsp_5xx") + number("eresp") + not_sent,
           .unanswered = number("stot") - responses - not_sent,
-          .open = number("scur")};
+          .open = number("scur"),
+          .address = endpoint.first,
+          .port = port};
 }
 
 }  // namespace
@@ -148,6 +153,11 @@ absl::Status Runtime::SetServers(const std::string& backend, const std::vector<S
     KEELSON_TRY(state.enabled ? Do("disable" + named(name)) : Ask("del" + named(name)).status());
   }
   return absl::OkStatus();
+}
+
+absl::Status Runtime::EndRequests(const std::string& backend, const std::string& server) const {
+  // The server may have been deleted since its last request ended.
+  return Ask(absl::StrCat("shutdown sessions server ", backend, "/", server)).status();
 }
 
 absl::Status Runtime::AddCertificate(const std::string& path, const std::string& name,

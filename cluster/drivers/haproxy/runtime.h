@@ -16,6 +16,8 @@ struct ServerState {
   int64_t errors = 0;      // Responses with 5xx, failed connections and broken responses.
   int64_t unanswered = 0;  // Requests that a server has got, and has not responded to so far.
   int64_t open = 0;        // Requests that have not ended.
+  std::string address = {};
+  int64_t port = 0;
 };
 using ServerStates = std::map<std::string, ServerState>;  // By Server::name().
 
@@ -34,6 +36,8 @@ class Runtime {
   absl::Status SetServers(const std::string& backend, const std::vector<Server>& wanted,
                           ServerStates present) const;
   absl::Status SetCertificates(const Layout& layout, const Desired& desired) const;
+  // Ends the open requests of a server.
+  absl::Status EndRequests(const std::string& backend, const std::string& server) const;
 
  private:
   absl::StatusOr<std::string> Ask(const std::string& command) const;

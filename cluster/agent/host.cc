@@ -64,8 +64,10 @@ HostReport::Options Host::ReportOptions() const {
                    .port = options_.port,
                    .subnet = desired_.local().subnet,
                    .version = options_.version,
+                   .role = options_.is_manager ? "manager" : "worker",
                    .vxlan_port = options_.vxlan_port,
-                   .range = options_.range},
+                   .range = options_.range,
+                   .features = {{model::kSwarmFeature, {}}}},
           .now = events_.now,
           .mtu = events_.mtu};
 }
@@ -102,7 +104,8 @@ Containers::Events Host::ContainerEvents() {
           .drain = events_.drain,
           .start = start,
           .now = events_.now,
-          .log = events_.log};
+          .log = events_.log,
+          .exited = [this](const auto& id, const auto& exits) { desired_.SetExits(id, exits); }};
 }
 
 void Host::Start() {
@@ -110,6 +113,7 @@ void Host::Start() {
   if (local.subnet != 0) {
     UseSubnet(local.subnet);
     containers_.MarkFinished(local.finished);
+    containers_.RestoreExits(local.exits);
     containers_.MarkStarted(local.running);
     if (desired_.rebooted()) {
       containers_.MarkInterrupted(local.running);

@@ -60,6 +60,40 @@ TEST_F(RestartsTest, AStoppedContainerThatExitsRightAfterItsStartRunsOnlyOnce) {
   EXPECT_EQ(engine_.Find(kWeb)->starts, 2);
 }
 
+class UnhealthyTest : public RestartsTest {
+ protected:
+  // Returns the id of the container.
+  std::string TurnUnhealthy(const std::string& members) {
+    Want({Web("a", R"({"image":"nginx","all_keys":true,)" + members + "}")});
+    std::string id = engine_.Find(kWeb)->id;
+    engine_.SetHealth(kWeb, "unhealthy");
+    SendEvent(kWeb);
+    Run(absl::Seconds(20));
+    return id;
+  }
+  static std::string Policy(const std::string& condition) {
+    return R"("deploy":{"restart_policy":{"delay":5000000000,"condition":")" + condition + R"("}})";
+  }
+};
+
+TEST_F(UnhealthyTest, AContainerThatFollowsSwarmIsReplaced) {
+  const std::string first = TurnUnhealthy(R"("swarm":true,)" + Policy("on-failure"));
+  EXPECT_TRUE(Runs());
+  EXPECT_NE(engine_.Find(kWeb)->id, first);
+}
+
+TEST_F(UnhealthyTest, WithoutRestartsItIsStoppedAndHasFailed) {
+  TurnUnhealthy(R"("swarm":true,)" + Policy("none"));
+  EXPECT_EQ(states_.at("a").phase, model::Phase::kFailed);
+  EXPECT_THAT(states_.at("a").message, ::testing::HasSubstr("health check"));
+}
+
+TEST_F(UnhealthyTest, AnyOtherContainerKeepsRunning) {
+  TurnUnhealthy(Policy("any"));
+  EXPECT_TRUE(Runs());
+  EXPECT_EQ(engine_.Find(kWeb)->starts, 1);
+}
+
 using PreStartTest = testing::ContainersFixture;
 
 constexpr char kWithStep[] = R"({"image":"nginx","pre_start":[{"command":["migrate"]}]})";

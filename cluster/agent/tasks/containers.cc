@@ -60,7 +60,8 @@ Containers::Containers(const Parts& parts, Events events)
       tasks_(parts.loop, parts.link,
              {.changed = [this](const Id& id) { OnTaskChanged(id); },
               .report = events_.report,
-              .now = events_.now}),
+              .now = events_.now,
+              .exited = events_.exited}),
       networks_(parts.loop, parts.link),
       start_({parts.loop, parts.link, tasks_, parts.files, parts.volumes, networks_},
              events_.start),
@@ -81,6 +82,15 @@ void Containers::MarkInterrupted(const AllocationIds& ids) {
 
 void Containers::MarkReady(const AllocationIds& ids) {
   for (const Id& id : ids) tasks_.FindOrAdd(id).was_ready = true;
+}
+
+void Containers::RestoreExits(const std::map<Id, ExitHistory>& histories) {
+  for (const auto& [id, history] : histories) {
+    Task& task = tasks_.FindOrAdd(id);
+    task.history = history;
+    task.observed.out_of_attempts = history.out_of_attempts;
+    task.observed.unhealthy = history.unhealthy;
+  }
 }
 
 void Containers::SetDesired(const Allocations& desired, Source source, AllocationIds unreadable) {
@@ -184,6 +194,7 @@ void Containers::Reconcile(const Id& id) {
   }
   if (task->desired && task->observed.container && !task->adopted_volumes) {
     task->adopted_volumes = true;
+    tasks_.CountUnseenExit(id);
     parts_.volumes.Adopt(*task->desired, *task->observed.container);
     OpenGateUnlessStarting(*task, parts_.files.gates());
     if (task->rebooted) scope_.Spawn(StopIfDataIsGone(*task->desired, *task->observed.container));
@@ -202,6 +213,9 @@ void Containers::Reconcile(const Id& id) {
   // A container that is stopped on request starts again when the request is withdrawn.
   if (task->desired && task->desired->stopped) task->observed.interrupted = true;
   Action action = Decide(task->desired, task->observed);
+  // Without the store, a new container may not get its data.
+  if (source_ == Source::kLocalState && ReplacesAfterExit(task->desired, task->observed))
+    action = Action::kStart;
   if (action == Action::kRemove && task->renaming) return;
   if (action == Action::kNone && HasTimedOut(*task)) action = Action::kConclude;
   if (action == Action::kNone && ShouldRestoreName(*task, tasks_)) action = Action::kRestoreName;
@@ -239,6 +253,7 @@ client::Future<Done> Containers::Begin(const Id& id, Action action) {
   }
   if (action == Action::kStart) return start_.Start(id);
   if (action == Action::kInterrupt) return Interrupt(id);
+  if (action == Action::kStopUnhealthy) return StopUnhealthy(id);
   if (action == Action::kRemove) return KeepLogAndRemove(id);
   if (action == Action::kRestoreName) return RestoreName(parts_.link, tasks_, id);
   if (action == Action::kConclude)
@@ -249,12 +264,13 @@ client::Future<Done> Containers::Begin(const Id& id, Action action) {
 client::Future<Done> Containers::KeepLogAndRemove(Id id) {
   Task& task = tasks_.Acting(id);
   KEELSON_CHECK(task.observed.container && !task.renaming, "no removal overlaps with a rename");
-  const auto ending =
-      task.observed.removed_as_failed ? LogKeeper::Ending::kFailed : LogKeeper::Ending::kReplaced;
+  const bool has_exited = ReplacesAfterExit(task.desired, task.observed);
+  const auto ending = task.observed.removed_as_failed || has_exited ? LogKeeper::Ending::kFailed
+                                                                    : LogKeeper::Ending::kReplaced;
   task.removing = true;
   KEELSON_AWAIT(parts_.logs.Keep(*task.observed.container, ending));
   // The local state tells the next agent that the container is to be created again.
-  if (task.observed.shared_network == SharedNetwork::kOwnerReplaced)
+  if (has_exited || task.observed.shared_network == SharedNetwork::kOwnerReplaced)
     KEELSON_AWAIT(events_.start.save_desired_state());
   task.removing = false;
   KEELSON_AWAIT_RESULT(removed, RemoveContainer(parts_.link, tasks_, id));
@@ -271,6 +287,13 @@ client::Future<Done> Containers::Interrupt(Id id) {
   task.observed.interrupted = true;
   KEELSON_AWAIT_RESULT(stopped, StopContainer(parts_.link, tasks_, id, events_.drain, events_.log));
   task.observed.draining = false;
+  co_return stopped;
+}
+
+client::Future<Done> Containers::StopUnhealthy(Id id) {
+  events_.log.Info("stopping an unhealthy container", JsonObject().Text("container", id.str()));
+  KEELSON_AWAIT_RESULT(stopped, StopContainer(parts_.link, tasks_, id, events_.drain, events_.log));
+  tasks_.Acting(id).observed.draining = false;
   co_return stopped;
 }
 

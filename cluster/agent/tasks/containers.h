@@ -36,6 +36,7 @@ class Containers {
     StartSteps::Services start = {};
     std::function<int64_t()> now = {};  // milliseconds since 1970
     AgentLog log = {};
+    TaskTable::OnExit exited = {};
   };
 
   Containers(const Parts& parts, Events events);
@@ -60,6 +61,8 @@ class Containers {
   void MarkStarted(AllocationIds ids) { started_before_ = std::move(ids); }
   // These containers had exited for good, with these codes. Call it before SetDesired.
   void MarkFinished(std::map<Id, int64_t> exit_codes) { finished_before_ = std::move(exit_codes); }
+  // The exits that previous agents have counted. Call it before the first Resync.
+  void RestoreExits(const std::map<Id, ExitHistory>& histories);
 
   // Stops a container as if its allocation said so, until Release. Calls `overruled`, and ends the
   // hold, as soon as the store no longer wants the container to run.
@@ -110,6 +113,7 @@ class Containers {
   client::Future<Done> Begin(const Id& id, Action action);
   client::Future<Done> KeepLogAndRemove(Id id);
   client::Future<Done> Interrupt(Id id);
+  client::Future<Done> StopUnhealthy(Id id);
   void RecordFailure(const Id& id, Action action, const absl::Status& error);
   Background ProbeOnce(Id id, Task& task);
   Background StopIfDataIsGone(model::Allocation allocation, engine::Container container);

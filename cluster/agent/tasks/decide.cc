@@ -26,7 +26,8 @@ bool Restarts(const Container& container, const Observed& observed) {
   if (observed.interrupted || NamesGate(container.error)) return true;
   const bool by_agent = !container.Label(engine::kRestartLabel).empty();
   if (observed.out_of_attempts) return false;
-  if (by_agent && container.policy == "on-failure") return container.exit_code != 0;
+  if (by_agent && container.policy == "on-failure")
+    return container.exit_code != 0 || observed.unhealthy;
   return container.policy == "always" || container.policy == "unless-stopped";
 }
 
@@ -117,16 +118,18 @@ void DescribeProbe(const model::ServiceSpec& spec, const Observed& observed,
 
 void DescribeExited(const Container& container, const Observed& observed,
                     model::TaskStatus& status) {
+  const std::string reason =
+      observed.unhealthy ? "stopped, because its health check failed" : ExitReason(container);
   if (Restarts(container, observed)) {
     status.phase = Phase::kStarting;
     if (!observed.awaits_restart) return;
     if (container.restarts > kFailingAfter) status.health = Health::kFailing;
-    status.message = absl::StrCat(ExitReason(container), ", restarting");
-  } else if (container.exit_code == 0) {
+    status.message = absl::StrCat(reason, ", restarting");
+  } else if (container.exit_code == 0 && !observed.unhealthy) {
     status.phase = Phase::kComplete;
   } else {
     status.phase = Phase::kFailed;
-    status.message = ExitReason(container);
+    status.message = reason;
   }
 }
 
@@ -185,6 +188,17 @@ void UpdateFinalExit(const std::optional<model::Allocation>& desired, Observed& 
   observed.final_exit_code = IsCreateOnly(desired) ? std::nullopt : FinalExitCodeOf(observed);
 }
 
+bool ReplacesAfterExit(const std::optional<model::Allocation>& desired, const Observed& observed) {
+  if (!desired || desired->stopped || desired->is_job() || !FollowsSwarm(*desired->spec))
+    return false;
+  // After a failed start, a successful removal would reset the count of failures.
+  if (!observed.container || observed.interrupted || observed.failure || observed.awaits_restart)
+    return false;
+  const Container& container = *observed.container;
+  return container.run == Container::Run::kExited && !NamesGate(container.error) &&
+         Restarts(container, observed);
+}
+
 Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed) {
   if (!observed.container) {
     const bool should_run = desired && !desired->stopped && !FinalExitCodeOf(observed);
@@ -199,12 +213,14 @@ Action Decide(const std::optional<model::Allocation>& desired, const Observed& o
   // A job never runs a second time.
   const SharedNetwork network =
       desired->is_job() ? SharedNetwork::kIntact : observed.shared_network;
-  const bool must_recreate = network == SharedNetwork::kOwnerReplaced;
+  const bool must_recreate =
+      network == SharedNetwork::kOwnerReplaced || ReplacesAfterExit(desired, observed);
   const Action start = must_recreate ? Action::kRemove : Action::kStart;
   switch (container.run) {
     case Container::Run::kCreated:
       return IsCreateOnly(desired) ? Action::kNone : start;
     case Container::Run::kRunning:
+      if (observed.unhealthy) return Action::kStopUnhealthy;
       return must_recreate || network == SharedNetwork::kOwnerRestarted ? Action::kInterrupt
                                                                         : Action::kNone;
     case Container::Run::kExited:
@@ -263,6 +279,7 @@ model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
   if (desired && observed.shared_network == SharedNetwork::kOwnerReplaced && !desired->is_job() &&
       status.phase == Phase::kStarting && !status.running)
     status.phase = Phase::kPreparing;
+  if (ReplacesAfterExit(desired, observed)) status.phase = Phase::kPreparing;
   status.warning = observed.warning;
   if (observed.held && status.message.empty()) status.message = "a backup is in progress";
   if (!desired && observed.removed_as_failed) status.health = Health::kFailing;

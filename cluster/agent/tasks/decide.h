@@ -15,7 +15,18 @@ namespace keelson::agent {
 
 // kConclude follows an action that timed out and need not be repeated.
 // kInterrupt stops a container that is to start again.
-enum class Action { kNone, kCreate, kStart, kStop, kRemove, kRestoreName, kConclude, kInterrupt };
+// kStopUnhealthy stops one whose restart policy then applies, as after a failure.
+enum class Action {
+  kNone,
+  kCreate,
+  kStart,
+  kStop,
+  kRemove,
+  kRestoreName,
+  kConclude,
+  kInterrupt,
+  kStopUnhealthy
+};
 
 // The state of a network that belongs to another container, its owner. Each start gives the owner a
 // new network namespace, and leaves the containers in the former one without a device.
@@ -48,6 +59,8 @@ struct Observed {
   bool out_of_attempts = false;    // the agent restarts it, and has done so `max_attempts` times
   bool awaits_restart = false;     // the same, and the delay after its exit has not passed
   bool removed_as_failed = false;  // it had failed when its allocation was deleted
+  // It follows Swarm, and its health check has failed in its last run.
+  bool unhealthy = false;
   // The engine reports the exit code 0 once it has restarted a container.
   std::optional<int64_t> last_exit_code = {};
   // See UpdateFinalExit. It outlasts the container, which `docker system prune` may remove.
@@ -76,6 +89,9 @@ bool MayRunOnlyOnce(const model::ServiceSpec& spec);
 // Sets `final_exit_code` if the container has exited and is not to run again, and clears it
 // otherwise. A job never runs again, even if a reboot has interrupted it.
 void UpdateFinalExit(const std::optional<model::Allocation>& desired, Observed& observed);
+
+// Whether an exited container now gets a successor instead of another start, as in Swarm.
+bool ReplacesAfterExit(const std::optional<model::Allocation>& desired, const Observed& observed);
 
 Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed);
 

@@ -69,6 +69,11 @@ void DesiredAllocations::SetStatus(const model::AllocationId& id,
   if (running_changed || ready_changed || finished_changed) file_.MarkChanged();
 }
 
+void DesiredAllocations::SetExits(const model::AllocationId& id, const ExitHistory& history) {
+  if (!state_.allocations.contains(id)) return;
+  if (std::exchange(state_.exits[id], history) != history) file_.MarkChanged();
+}
+
 void DesiredAllocations::SetEpoch(const model::StoreEpoch& epoch) {
   const bool restored = model::WasRestoredOrReset(state_.epoch, epoch);
   if (restored && !kMutantForgottenIsUnwanted) {
@@ -166,6 +171,7 @@ bool DesiredAllocations::Update(const model::ClusterView& view, const model::Sto
   std::erase_if(state_.running, is_gone);
   std::erase_if(state_.ready, is_gone);
   std::erase_if(state_.finished, [&is_gone](const auto& entry) { return is_gone(entry.first); });
+  std::erase_if(state_.exits, [&is_gone](const auto& entry) { return is_gone(entry.first); });
   file_.MarkChanged();
   return true;
 }

@@ -43,6 +43,7 @@ class DesiredAllocations {
   void SetSubnet(int64_t subnet);
   void SetRevoked(const std::set<std::string>& keys);
   void SetStatus(const model::AllocationId& id, const std::optional<model::TaskStatus>& status);
+  void SetExits(const model::AllocationId& id, const ExitHistory& history);
 
   // Takes the allocations from a complete view. Returns whether the desired state has changed.
   bool Update(const model::ClusterView& view, const model::StoreEpoch& epoch);

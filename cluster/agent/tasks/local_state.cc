@@ -40,6 +40,14 @@ void DecodeEpoch(EpochField stored, LocalState* state) {
 
 }  // namespace
 
+void Describe(model::Fields<ExitHistory>& field) {
+  field("count", &ExitHistory::exits);
+  field("attempts", &ExitHistory::attempts);
+  field("last_start", &ExitHistory::last_start);
+  field("out_of_attempts", &ExitHistory::out_of_attempts);
+  field("unhealthy", &ExitHistory::unhealthy);
+}
+
 void Describe(model::Fields<LocalState>& field) {
   field("subnet", &LocalState::subnet, model::kAlways);
   field("allocations", &LocalState::allocations, model::kAlways);
@@ -50,6 +58,7 @@ void Describe(model::Fields<LocalState>& field) {
   field.Inline(EncodeEpoch, DecodeEpoch);
   field("forgotten", &LocalState::orphaned, model::kAlways);
   field("finished", &LocalState::finished);
+  field("exits", &LocalState::exits);
 }
 
 std::string ToJson(const LocalState& state) { return model::EncodeText(state); }

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "cluster/agent/tasks/exit_history.h"
 #include "cluster/model/allocation.h"
 #include "cluster/model/store_epoch.h"
 
@@ -28,6 +29,7 @@ struct LocalState {
   AllocationIds orphaned = {};         // a subset of `allocations` that a restored store lacks
   // The exit codes of containers that have ended for good. They must not be created again.
   std::map<model::AllocationId, int64_t> finished = {};
+  std::map<model::AllocationId, ExitHistory> exits = {};
   model::Origin origin = {};
 };
 

@@ -30,7 +30,8 @@ std::vector<std::string> DnsNamesOf(const model::Allocation& allocation,
   const model::ServiceSpec& spec = *allocation.spec;
   std::vector<std::string> names = {allocation.service(), DefaultNameOf(allocation)};
   if (!spec.container_name.empty()) names.push_back(spec.container_name);
-  if (!spec.hostname.empty()) names.push_back(spec.hostname);
+  // A job must not answer for the service whose `hostname` it has.
+  if (!spec.hostname.empty() && !allocation.is_job()) names.push_back(spec.hostname);
   names.insert(names.end(), attachment.aliases.begin(), attachment.aliases.end());
   return names;
 }

@@ -37,10 +37,15 @@ bool HasOutdatedResolver(const Container& container, const HostSubnet& subnet) {
          container.nameservers != std::vector<std::string>{subnet.Gateway()};
 }
 
+model::RestartPolicySpec AgentsPolicyOf(const model::ServiceSpec& spec) {
+  if (HasTimedRestarts(spec)) return *spec.deploy.restart_policy;
+  return {.max_attempts = RestartOf(spec).max_retries};
+}
+
 // Doubles with each exit, as Docker's own delay does.
 absl::Duration RestartDelay(const Task& task) {
   constexpr int64_t kMaxDoublings = 7;
-  const int64_t doublings = task.observed.stable ? 0 : std::min(task.exits, kMaxDoublings);
+  const int64_t doublings = task.observed.stable ? 0 : std::min(task.history.exits, kMaxDoublings);
   return absl::Milliseconds(100) * (int64_t{1} << doublings);
 }
 
@@ -132,9 +137,10 @@ void TaskTable::Record(const Id& id, const Container& container) {
   if (ran_unseen) observed.interrupted = observed.stable = false;
   if (!container.Label(engine::kRestartLabel).empty()) {
     const bool exited = ran_unseen || (has_exited && before->run == Container::Run::kRunning);
-    const bool by_itself = task.progress != Task::Progress::kActing || task.starting;
+    const bool by_itself =
+        task.progress != Task::Progress::kActing || task.starting || observed.unhealthy;
     if (exited && by_itself && !observed.interrupted) CountExit(id, task);
-    observed.container->restarts = task.exits;
+    observed.container->restarts = task.history.exits;
   }
   if (container.run == Container::Run::kExited || container.run == Container::Run::kRestarting) {
     observed.last_exit_code = container.exit_code;
@@ -151,27 +157,64 @@ void TaskTable::Record(const Id& id, const Container& container) {
     task.started_at = loop_.Now();
     task.timers.Spawn(MarkStable(id));
   }
+  NoteHealth(id, task, before);
   events_.changed(id);
 }
 
+// A container that was paused stays "unhealthy" until its next check, which is no failure.
+void TaskTable::NoteHealth(const Id& id, Task& task, const std::optional<Container>& before) {
+  const Container& now = *task.observed.container;
+  if (!task.desired || task.desired->is_job() || !FollowsSwarm(*task.desired->spec)) return;
+  if (now.run != Container::Run::kRunning && now.run != Container::Run::kCreated) return;
+  const bool is_same_run = before && before->started_at == now.started_at;
+  task.was_paused = is_same_run && before->health == now.health &&
+                    before->last_check == now.last_check &&
+                    (before->run == Container::Run::kPaused || task.was_paused);
+  const bool fails = now.run == Container::Run::kRunning && !task.was_paused &&
+                     now.health == Container::Health::kUnhealthy;
+  // A check that passes while the container is being stopped comes too late.
+  task.observed.unhealthy = fails || (is_same_run && task.observed.unhealthy);
+  if (std::exchange(task.history.unhealthy, task.observed.unhealthy) != task.observed.unhealthy &&
+      events_.exited)
+    events_.exited(id, task.history);
+}
+
+// A step of the wall clock must not move exits into or out of a window.
+int64_t TaskTable::SteadyMillis() {
+  if (!epoch_) epoch_ = {events_.now(), loop_.Now()};
+  return epoch_->first + absl::ToInt64Milliseconds(loop_.Now() - epoch_->second);
+}
+
 void TaskTable::CountExit(const Id& id, Task& task) {
-  ++task.exits;
+  ExitHistory& history = task.history;
+  ++history.exits;
+  history.last_start = task.observed.container->started_at;
   if (!task.desired) return;
-  const model::ServiceSpec& spec = *task.desired->spec;
-  const model::RestartPolicySpec policy =
-      HasTimedRestarts(spec)
-          ? *spec.deploy.restart_policy
-          : model::RestartPolicySpec{.max_attempts = RestartOf(spec).max_retries};
+  const model::RestartPolicySpec policy = AgentsPolicyOf(*task.desired->spec);
   if (policy.max_attempts > 0) {
-    std::deque<client::EventLoop::Instant>& exits = task.recent_exits;
-    exits.push_back(loop_.Now());
-    while (policy.window > absl::ZeroDuration() && exits.back() - exits.front() > policy.window) {
-      exits.pop_front();
-    }
-    task.observed.out_of_attempts = std::ssize(exits) > policy.max_attempts;
+    const int64_t now = SteadyMillis();
+    const int64_t window = absl::ToInt64Milliseconds(policy.window);
+    history.attempts.push_back(now);
+    std::erase_if(history.attempts, [&](int64_t at) { return window > 0 && now - at > window; });
+    history.out_of_attempts = std::ssize(history.attempts) > policy.max_attempts;
+    task.observed.out_of_attempts = history.out_of_attempts;
   }
+  if (events_.exited) events_.exited(id, history);
   task.observed.awaits_restart = true;
   task.timers.Spawn(EndRestartDelay(id, std::max(policy.delay, RestartDelay(task))));
+}
+
+void TaskTable::CountUnseenExit(const Id& id) {
+  Task& task = tasks_.at(id);
+  Container& container = *task.observed.container;
+  if (container.run != Container::Run::kExited || container.Label(engine::kRestartLabel).empty())
+    return;
+  if (task.desired->stopped || task.observed.interrupted ||
+      container.started_at == task.history.last_start ||
+      AgentsPolicyOf(*task.desired->spec).max_attempts == 0)
+    return;
+  CountExit(id, task);
+  container.restarts = task.history.exits;
 }
 
 Background TaskTable::EndRestartDelay(Id id, absl::Duration delay) {

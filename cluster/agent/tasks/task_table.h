@@ -2,17 +2,18 @@
 // state from the engine and reports status changes; it never changes a container.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cluster/agent/background.h"
 #include "cluster/agent/network/host_subnet.h"
 #include "cluster/agent/tasks/decide.h"
+#include "cluster/agent/tasks/exit_history.h"
 #include "cluster/drivers/engine/link.h"
 
 namespace keelson::agent {
@@ -40,9 +41,9 @@ struct Task {
   bool adopted_volumes = false;    // the ledger has seen the container
   bool image_has_data = false;     // a creation without the store has ended for that reason
   bool was_ready = false;          // when the previous agent ended; spares the first probe
-  int64_t exits = 0;  // of a container that the agent restarts; the engine does not count them
-  std::deque<client::EventLoop::Instant> recent_exits = {};  // those that count as attempts
-  client::EventLoop::Instant started_at = {};                // when the agent saw its last start
+  bool was_paused = false;         // and no health check has ended since
+  ExitHistory history = {};        // of a container that the agent restarts; the engine keeps none
+  client::EventLoop::Instant started_at = {};  // when the agent saw its last start
   // The `started_at` of its network's owner when the agent last started the container.
   std::optional<std::string> joined_start = {};
   Scope timers;
@@ -53,12 +54,15 @@ class TaskTable {
  public:
   using Id = model::AllocationId;
 
+  using OnExit = std::function<void(const Id& id, const ExitHistory& history)>;
+
   struct Events {
     // The task has changed, or one of its timers has ended. The task may no longer exist.
     std::function<void(const Id& id)> changed = {};
     // The status to publish has changed. There is no status once the task is erased.
     std::function<void(const Id& id, const std::optional<model::TaskStatus>& status)> report = {};
     std::function<int64_t()> now = {};  // milliseconds since 1970
+    OnExit exited = {};                 // optional: the history has changed
   };
 
   // `link` outlives it.
@@ -85,6 +89,10 @@ class TaskTable {
   // Records the code with which a container has exited. The engine may have restarted it since.
   void NoteExit(const std::string& container, int64_t exit_code);
 
+  // Counts an exit that happened while no agent ran. REQUIRES: the task is desired, and has a
+  // container that this agent has not acted on.
+  void CountUnseenExit(const Id& id);
+
   // Reports the task's status if it differs from the last report.
   void Report(const Id& id);
   // REQUIRES: the task is acting.
@@ -94,7 +102,9 @@ class TaskTable {
 
  private:
   void Record(const Id& id, const engine::Container& container);
+  int64_t SteadyMillis();
   void CountExit(const Id& id, Task& task);
+  void NoteHealth(const Id& id, Task& task, const std::optional<engine::Container>& before);
   Background EndRestartDelay(Id id, absl::Duration delay);
   void Forget(const std::string& container);
   Background EndBackOff(Id id, absl::Duration delay);
@@ -104,6 +114,8 @@ class TaskTable {
   engine::Link& link_;
   const Events events_;
   std::optional<HostSubnet> subnet_;
+  std::optional<std::pair<int64_t, client::EventLoop::Instant>>
+      epoch_;  // one moment on both clocks
   std::map<Id, Task> tasks_;
 };
 

@@ -24,7 +24,8 @@ constexpr char kConfinedKeys[] =
     "memswap_limit neighbours network_mode networks oom_kill_disable oom_score_adj pid pids_limit "
     "pinned platform ports post_start pre_start pre_stop pull_policy read_only registry_links "
     "restart routes schedule security_opt shm_size stdin_once stdin_open stop_grace_period "
-    "stop_signal sysctls templates tty ulimits underscore_names unset_environment user volumes "
+    "stop_signal swarm sysctls templates tty ulimits underscore_names unset_environment user "
+    "volumes "
     "volumes_from working_dir x-ephemeral x-exclusive x-priority x-proxy-protocol x-single-host";
 
 constexpr char kExceptionKeys[] =

@@ -6,6 +6,9 @@
 
 namespace keelson::schedule {
 
+// The reason of a slot between the removal of one container and the placement of the next.
+inline constexpr char kWaitsForOldContainer[] = "waiting for the old container to stop";
+
 struct AppTask {
   const model::TaskId* id = nullptr;
   const model::Allocation* allocation = nullptr;

@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "cluster/model/inventory.h"
 #include "cluster/schedule/move_plan.h"
+#include "cluster/schedule/quorum.h"
 
 namespace keelson::schedule {
 namespace {
@@ -31,7 +32,7 @@ std::map<std::string, VolumesByApp> MovableDataByHost(const model::ClusterView& 
 }
 
 struct TargetHost {
-  int64_t replicas = 0;    // Of the services that move.
+  int64_t replicas = 0;    // Of the services that move, and the other members of their quorums.
   bool lacks_app = false;  // It has no other data of the application.
   size_t apps = 0;         // With data on it.
   size_t tasks = 0;
@@ -43,7 +44,13 @@ struct TargetHost {
 std::set<TargetHost> TargetsFor(const model::ClusterView& view, const model::Move& move) {
   auto data = MovableDataByHost(view);
   std::set<model::ServiceId> services;
-  for (const model::SlotId& slot : move.slots) services.insert(slot.service);
+  for (const model::SlotId& slot : move.slots) {
+    services.insert(slot.service);
+    const auto app = view.apps().find(slot.app());
+    if (app == view.apps().end() || app->second.application() == nullptr) continue;
+    auto peers = QuorumPeersIn(*app->second.application());
+    for (const std::string& peer : peers[slot.service.name]) services.insert({slot.app(), peer});
+  }
   std::set<TargetHost> targets;
   for (const auto& [name, host] : view.hosts()) {
     if (name == move.from || !host.live) continue;

@@ -133,7 +133,7 @@ DataPlacement::Choice DataPlacement::Choose(const ServicePlan& plan, int64_t slo
   if (!choice.host || choice.new_volumes.empty() || slot != 1) return choice;
   // If each host had some of an application's data, the loss of any host would stop it.
   const std::optional<std::string> together =
-      plan.service.replicas == 1 ? HostOfDataFor(plan) : std::nullopt;
+      plan.service.replicas == 1 && plan.service.peers.empty() ? HostOfDataFor(plan) : std::nullopt;
   if (!together || together == choice.host ||
       (avoid.contains(*together) && !avoid.contains(*choice.host)))
     return choice;

@@ -32,6 +32,7 @@ std::string AttributeOf(const std::string& host, const HostView& view, const std
   }
   if (name == "node.hostname" || name == "node.id") return host;
   if (!view.info || !view.info->engine) return "";
+  if (name == "node.role") return view.info->role;
   if (name == "node.ip") return view.info->address;
   if (name == "node.platform.os") return view.info->engine->os;
   if (name == "node.platform.arch") return view.info->engine->architecture;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/model/inventory.h"
+#include "cluster/schedule/socket_readers.h"
 #include "cluster/schedule/together.h"
 
 namespace keelson::schedule {
@@ -54,6 +55,7 @@ std::vector<Movable> MovableOf(const model::ClusterView& view) {
       apps[name] = FreeServices(app);
     }
   }
+  const SocketReaders readers(view);
   std::vector<Movable> movable;
   for (const auto& [name, container] : view.tasks()) {
     if (!container.allocation || !container.status || !container.status->ready()) continue;
@@ -66,6 +68,8 @@ std::vector<Movable> MovableOf(const model::ClusterView& view) {
     if (app == apps.end()) continue;
     const auto service = app->second.find(allocation.service());
     if (service == app->second.end()) continue;
+    const auto reader = readers.ReaderOf(allocation.app(), *allocation.spec);
+    if (reader && readers.HostOf(*reader) == name.host) continue;
     // Its old one would have to end before the new one begins.
     if (service->second.stop_first || !model::AllDataOf(view, allocation).empty()) continue;
     movable.push_back({allocation.app(), allocation.slot.number, name.host, service->second});

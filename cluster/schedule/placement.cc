@@ -28,10 +28,33 @@ std::string MemoryFigures(const HostUse& use, const Service& service) {
                       " MiB, and ", available / kUnitsPerMiB, " MiB are free");
 }
 
+// Members of a quorum spread like replicas, and so do the services that reserve devices.
+void AvoidRivals(const UsageIndex& usage, const model::AppId& app, const Service& service,
+                 HostTable::Penalties& penalties) {
+  std::map<size_t, int32_t> rivals;
+  for (const std::string& peer : service.peers) {
+    const Replicas* const replicas = usage.ReplicasOf(app, peer);
+    if (replicas == nullptr) continue;
+    for (const auto& [host, here] : replicas->hosts) ++rivals[host];
+  }
+  if (ReservesDevices(*service.spec)) {
+    for (const auto& [user, count] : usage.device_users()) {
+      if (user.first != model::ServiceId{app, service.name}) rivals[user.second] += count;
+    }
+  }
+  for (const auto& [host, count] : rivals)
+    penalties[host] += std::min(count, HostTable::kMaxReplicas) * HostTable::kReplica;
+}
+
 }  // namespace
 
 Placement::Placement(const model::ClusterView& view)
-    : usage_(view), priorities_(view), volumes_(view), ports_(view), claims_(view, volumes_) {
+    : usage_(view),
+      priorities_(view),
+      socket_readers_(view),
+      volumes_(view),
+      ports_(view),
+      claims_(view, volumes_) {
   if (ReadLabelDemands()) FindScarceHosts();
 }
 
@@ -40,7 +63,8 @@ void Placement::Refresh() {
   volumes_.Refresh();
   ports_.Refresh();
   claims_.Refresh();
-  if (priorities_.Refresh()) ++priority_changes_;
+  if (priorities_.Refresh()) ++app_changes_;
+  if (socket_readers_.Refresh()) ++app_changes_;
   if (news.rebuilt) {
     eligible_.clear();
     label_demands_.clear();
@@ -130,6 +154,7 @@ Placement::Penalties& Placement::PenaltiesFor(const model::AppId& app, const Ser
       if (service.max_per_host > 0 && here.count >= service.max_per_host) forbid(host);
     }
   }
+  AvoidRivals(usage_, app, service, penalties);
   for (const std::string& name : avoid) {
     const size_t host = usage_.NumberOf(name);
     if (host != UsageIndex::kNoHost) penalties[host] += HostTable::kLast;
@@ -215,6 +240,8 @@ std::string Placement::WhyThis(const HostTable::Best& best, const model::AppId& 
   if (const auto& spread = service.spec->deploy.placement.preferences; !spread.empty()) {
     return absl::StrCat(among, "its ", spread[0].spread, " has the fewest replicas");
   }
+  if (!service.peers.empty())
+    return absl::StrCat(among, "it has the fewest of ", absl::StrJoin(service.peers, ", "));
   if (const Replicas* const replicas = usage_.ReplicasOf(app, service.name)) {
     const int32_t here = penalties[best.host] / HostTable::kReplica;
     const bool fewest =

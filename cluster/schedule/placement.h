@@ -13,6 +13,7 @@
 #include "cluster/schedule/ports.h"
 #include "cluster/schedule/priorities.h"
 #include "cluster/schedule/service.h"
+#include "cluster/schedule/socket_readers.h"
 #include "cluster/schedule/usage_index.h"
 #include "cluster/schedule/volume_index.h"
 
@@ -59,6 +60,7 @@ class Placement {
 
   const UsageIndex& usage() const { return usage_; }
   const Priorities& priorities() const { return priorities_; }
+  const SocketReaders& socket_readers() const { return socket_readers_; }
   const VolumeIndex& volumes() const { return volumes_; }
   VolumeIndex& volumes() { return volumes_; }
   PortOwners& ports() { return ports_; }
@@ -67,7 +69,7 @@ class Placement {
   // As long as this is the same, so are all answers.
   uint64_t version() const {
     return usage_.version() + volumes_.version() + ports_.version() + claims_.version() +
-           priority_changes_;
+           app_changes_;
   }
   // Grows with each question whose answer depends on other applications, too.
   uint64_t questions() const { return questions_; }
@@ -100,6 +102,7 @@ class Placement {
 
   UsageIndex usage_;
   Priorities priorities_;
+  SocketReaders socket_readers_;
   VolumeIndex volumes_;
   PortOwners ports_;
   ClaimIndex claims_;
@@ -110,7 +113,7 @@ class Placement {
   Penalties scarce_;
   Penalties penalties_;  // of the last question: its memory is used again
   uint64_t questions_ = 0;
-  uint64_t priority_changes_ = 0;
+  uint64_t app_changes_ = 0;  // of priorities and of socket readers
 };
 
 }  // namespace keelson::schedule

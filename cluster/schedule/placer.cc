@@ -5,8 +5,12 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "cluster/model/inventory.h"
 #include "cluster/model/move.h"
+#include "cluster/schedule/misplaced.h"
 #include "cluster/schedule/preemption.h"
+#include "cluster/schedule/swarm_templates.h"
+#include "cluster/schedule/update_policy.h"
 
 namespace keelson::schedule {
 namespace {
@@ -61,8 +65,12 @@ void Placer::ChooseSharedHost(const std::vector<AppTask>& tasks,
   if (!plan_.whole) return;
   std::set<std::string> avoid;
   for (const auto& [service, hosts] : rollout.refused) avoid.insert(hosts.begin(), hosts.end());
-  shared_host_ =
-      HostOfYoungest(tasks, [&](const AppTask& task) { return !avoid.contains(task.id->host); });
+  // A new release may have constraints that exclude the present host.
+  const bool may_leave = IsUnderWay(rollout) && rollout.good != rollout.release;
+  shared_host_ = HostOfYoungest(tasks, [&](const AppTask& task) {
+    return !avoid.contains(task.id->host) &&
+           !(may_leave && BreaksConstraints(cluster_, task.id->host, *plan_.whole));
+  });
   if (shared_host_) return;
   placement_.CountQuestion();
   const Choice choice = data_.ChooseForWhole(avoid, now_, [&](const Service& whole) {
@@ -108,7 +116,8 @@ Placer::Choice Placer::ChooseByData(const ServicePlan& plan, const Slot& slot,
 }
 
 // The home of an application with an Affinity is the host of its data, or else of its first anchor,
-// or else the host to which that anchor would go now.
+// or else that of the applications with which it shares a socket reader, or else the host to which
+// that anchor would go now.
 std::optional<std::string> Placer::ChooseHome() {
   const ServicePlan& anchor = plan_.services.at(plan_.affinity.anchors.front());
   std::optional<std::string> data = data_.HostOfDataFor(anchor);
@@ -116,7 +125,63 @@ std::optional<std::string> Placer::ChooseHome() {
   if (anchor_host_) return anchor_host_;
   const Slot first{.number = 1};
   if (last_host_ && ChooseByData(anchor, first, {}, last_host_).host) return last_host_;
+  const SocketReaders& readers = placement_.socket_readers();
+  const std::optional<model::ServiceId> reader = ReaderOfAnyService();
+  std::optional<std::string> others = reader ? readers.HostOf(*reader) : std::nullopt;
+  if (!others && plan_.affinity.engine_socket)
+    others = readers.HostOfReadersClients({app_, anchor.service.name});
+  if (others && ChooseByData(anchor, first, {}, others).host) return others;
   return ChooseByData(anchor, first, {}, std::nullopt).host;
+}
+
+std::optional<model::ServiceId> Placer::ReaderOfAnyService() const {
+  for (const auto& [name, other] : plan_.services) {
+    if (auto reader = placement_.socket_readers().ReaderOf(app_, *other.service.spec))
+      return reader;
+  }
+  return std::nullopt;
+}
+
+// The reader of another application beside which the service is placed. The application's own
+// anchors go first.
+std::optional<model::ServiceId> Placer::ReaderToJoin(const ServicePlan& plan) const {
+  const Service& service = plan.service;
+  if (!plan_.services.contains(service.name) || !service.peers.empty() ||
+      plan_.affinity.Binds(service.name))
+    return std::nullopt;
+  if (auto reader = placement_.socket_readers().ReaderOf(app_, *service.spec))
+    return service.replicas == 1 || AsksForProxy(*service.spec) ? reader : std::nullopt;
+  // The application's first data decides where the data of the reader's clients will go.
+  if (service.global || service.replicas != 1 || !WritesLastingData(*service.spec, plan.volumes))
+    return std::nullopt;
+  const std::optional<model::ServiceId> reader = ReaderOfAnyService();
+  return reader && !data_.HostOfDataFor(plan) ? reader : std::nullopt;
+}
+
+// A container that leaves a host together with its proxy waits for the proxy's next host. One with
+// data goes where the data is.
+bool Placer::AwaitsReader(const ServicePlan& plan, const Slot& slot) const {
+  const std::optional<model::ServiceId> reader = ReaderToJoin(plan);
+  if (!reader || !AsksForProxy(*plan.service.spec)) return false;
+  return absl::c_any_of(slot.tasks, [&](const SlotTask& task) {
+    return !task.stays && model::AllDataOf(cluster_, *task.allocation).empty() &&
+           placement_.socket_readers().IsLeaving(*reader, task.id->host);
+  });
+}
+
+Placer::Choice Placer::ChooseBesideReader(const ServicePlan& plan, const Slot& slot,
+                                          const std::set<std::string>& avoid,
+                                          const model::ServiceId& reader) {
+  const std::string which = reader.ToString() + ", which uses the engine's socket";
+  Choice anywhere = ChooseByData(plan, slot, avoid, std::nullopt);
+  if (!anywhere.host) return anywhere;
+  if (AwaitsReader(plan, slot)) return {{std::nullopt, "waiting for a host for " + which}};
+  const std::optional<std::string> host = placement_.socket_readers().HostOf(reader);
+  if (!host || avoid.contains(*host)) return anywhere;
+  Choice there = ChooseByData(plan, slot, avoid, host);
+  if (!there.host || there.new_volumes != anywhere.new_volumes) return anywhere;
+  there.reason = "the host of " + which;
+  return there;
 }
 
 // A container that ran beside data on a lost host waits for it. Elsewhere it would be apart from
@@ -156,9 +221,14 @@ Placer::Choice Placer::Choose(const ServicePlan& plan, const Slot& slot,
                               const std::set<std::string>& avoid,
                               const std::optional<std::string>& required) {
   placement_.CountQuestion();
-  Choice choice = !required && plan_.affinity.Attracts(plan.service)
-                      ? ChooseBesideAnchors(plan, slot, avoid)
-                      : ChooseByData(plan, slot, avoid, required);
+  Choice choice;
+  if (const auto reader = required ? std::nullopt : ReaderToJoin(plan)) {
+    choice = ChooseBesideReader(plan, slot, avoid, *reader);
+  } else if (!required && plan_.affinity.Attracts(plan.service)) {
+    choice = ChooseBesideAnchors(plan, slot, avoid);
+  } else {
+    choice = ChooseByData(plan, slot, avoid, required);
+  }
   // A directory is created only after all other hosts have said that they lack it as well.
   choice.create_host_paths =
       choice.host && CreatesHostPaths(*plan.service.spec) &&
@@ -171,7 +241,7 @@ Placer::Choice Placer::Choose(const ServicePlan& plan, const Slot& slot,
 std::optional<std::string> Placer::Preempt(const ServicePlan& plan, const Slot& slot,
                                            const std::optional<std::string>& required,
                                            Decision* decision) {
-  if (AwaitedHome(plan, slot)) return std::nullopt;
+  if (AwaitedHome(plan, slot) || AwaitsReader(plan, slot)) return std::nullopt;
   const Service service = data_.Tied(plan, slot.number);
   const std::optional<Preemption> preemption = FindPreemption(
       cluster_, placement_, app_, service, slot.host ? slot.host : required, IdsIn(slot));
@@ -221,6 +291,7 @@ PutAllocation Placer::Place(const ServicePlan& plan, const Hashes& hashes, const
                      .volumes = plan.volumes,
                      .new_volumes = choice.new_volumes,
                      .create_host_paths = choice.create_host_paths}};
+  ExpandTemplates(cluster_, &put.allocation);
   const auto app = cluster_.apps().find(app_);
   put.allocation.mirrored =
       app != cluster_.apps().end() && app->second.desired && app->second.desired->copies == 2;

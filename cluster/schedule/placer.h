@@ -60,6 +60,11 @@ class Placer {
                       const std::optional<std::string>& required);
   Choice ChooseBesideAnchors(const ServicePlan& plan, const Slot& slot,
                              const std::set<std::string>& avoid);
+  Choice ChooseBesideReader(const ServicePlan& plan, const Slot& slot,
+                            const std::set<std::string>& avoid, const model::ServiceId& reader);
+  std::optional<model::ServiceId> ReaderToJoin(const ServicePlan& plan) const;
+  std::optional<model::ServiceId> ReaderOfAnyService() const;
+  bool AwaitsReader(const ServicePlan& plan, const Slot& slot) const;
   std::optional<std::string> ChooseHome();
   std::optional<std::string> AwaitedHome(const ServicePlan& plan, const Slot& slot) const;
   std::optional<std::string> MoveTarget(const ServicePlan& plan, const Slot& slot,

@@ -158,7 +158,14 @@ std::optional<std::string> LossByOlderClient(const model::AppView& view,
   };
   for (const auto& [name, spec] : next->services) {
     const auto before = good->services.find(name);
-    if (before == good->services.end() || HasFirstForm(*before->second)) continue;
+    if (before == good->services.end()) continue;
+    if (FollowsSwarm(*before->second) && !spec->swarm &&
+        absl::c_none_of(view.releases, is_restored)) {
+      return absl::StrCat(name,
+                          ": the release is refused, because its kvctl is too old to keep "
+                          "the meaning of `--swarm`; deploy with a newer kvctl");
+    }
+    if (HasFirstForm(*before->second)) continue;
     if (!HasFirstForm(*spec) || LaterPartOf(*spec)) continue;
     const std::optional<std::string> part = LaterPartOf(*before->second);
     if (!part || absl::c_any_of(view.releases, is_restored)) continue;

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "cluster/model/spec_hash.h"
 #include "cluster/model/volume.h"
+#include "cluster/schedule/quorum.h"
 
 namespace keelson::schedule {
 namespace {
@@ -56,6 +57,8 @@ ReleasePlan MakePlan(const model::Release& release) {
       owner->second.container_hash.reset();
     }
   }
+  for (auto& [name, peers] : QuorumPeersIn(application))
+    plan.services.at(name).service.peers = std::move(peers);
   if (SingleHostNetworkOf(application)) plan.whole = WholeOf(application);
   FindPathReaders(plan);
   return plan;

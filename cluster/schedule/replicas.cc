@@ -8,7 +8,9 @@
 #include "base/check.h"
 #include "cluster/schedule/best_task.h"
 #include "cluster/schedule/canary.h"
+#include "cluster/schedule/misplaced.h"
 #include "cluster/schedule/mutants.h"
+#include "cluster/schedule/swarm_templates.h"
 #include "cluster/schedule/update_policy.h"
 #include "cluster/schedule/writers.h"
 
@@ -19,6 +21,7 @@ namespace {
 Cause CauseOfReplacement(const Slot& slot, const Hashes& hashes) {
   if (slot.tasks.empty()) return Cause::kEmptySlot;
   if (slot.tasks.back().abandoned) return Cause::kVolumeAbandoned;
+  if (slot.tasks.back().misplaced) return Cause::kMoved;
   const auto current = std::find_if(slot.tasks.begin(), slot.tasks.end(),
                                     [](const SlotTask& task) { return task.current; });
   if (current == slot.tasks.end()) {
@@ -203,6 +206,7 @@ class ServiceReplicas {
       allocation.networks = service_.plan->networks;
       allocation.volumes = service_.plan->volumes;
       allocation.origin = {};
+      ExpandTemplates(input_.cluster, &allocation);
     }
     result_.decision.actions.push_back({PutAllocation{std::move(allocation)}, cause});
   }
@@ -271,7 +275,7 @@ class ServiceReplicas {
              [](const SlotTask& task) { return !task.current && !task.has_container(); });
     if (service_.stop_first && !IsVacant(slot)) {
       RemoveIf(slot, cause, [](const SlotTask&) { return true; });
-      return Wait(slot, "waiting for the old container to stop");
+      return Wait(slot, kWaitsForOldContainer);
     }
     RemoveIf(slot, Cause::kHostRefused,
              [](const SlotTask& task) { return task.current && task.refused(); });
@@ -303,10 +307,12 @@ class ServiceReplicas {
   // A rollout does not wait for ever for data that only a user can provide.
   void WaitForHost(const Slot& slot, const Placer::Choice& choice) {
     constexpr model::Millis kHostsHaveListedVolumes = 15000;
-    Wait(slot, choice.reason);
-    result_.waiting.back().unplaced = true;
-    if (!choice.needs_user) return;
     const std::string& name = service_.service().name;
+    const auto tie = DataAgainstMove(input_.cluster, slot, placer_.no_shared_host().has_value());
+    Wait(slot, tie.value_or(choice.reason));
+    result_.waiting.back().unplaced = true;
+    if (tie) result_.failures.try_emplace(name, absl::StrCat(name, ": ", *tie));
+    if (!choice.needs_user) return;
     const model::Millis deadline = input_.rollout.status().since + kHostsHaveListedVolumes;
     if (input_.now < deadline) return result_.decision.RunAgainAt(deadline);
     result_.failures.try_emplace(name, absl::StrCat(name, ": ", choice.reason));

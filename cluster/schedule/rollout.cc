@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "cluster/schedule/misplaced.h"
 #include "cluster/schedule/release_changes.h"
 #include "cluster/schedule/rollback.h"
 #include "cluster/schedule/update_policy.h"
@@ -185,7 +186,9 @@ void Rollout::Fail(const SlotTable& table, const std::map<std::string, std::stri
   std::optional<std::string> pause;
   for (const auto& [name, failure] : failures) {
     const ServiceSlots& service = table.services.at(name);
-    const FailureAction action = ActionOnFailure(service);
+    // After a rollback, the former constraints would forbid the move that the data needs.
+    const bool awaits_move = !service.failure && HasMisplacedTask(service);
+    const FailureAction action = awaits_move ? FailureAction::kPause : ActionOnFailure(service);
     if (action == FailureAction::kRollback) {
       if (!CanRollBack(view_, status_)) return SetStep(Step::kFailed, failure);
       return RollBack(table, failures, failure);

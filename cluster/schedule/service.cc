@@ -67,6 +67,11 @@ Load LoadOf(const model::ServiceSpec& spec) {
   return load;
 }
 
+bool ReservesDevices(const model::ServiceSpec& spec) {
+  return !spec.gpus.empty() ||
+         (spec.all_keys && !spec.deploy.resources.reservations.devices.empty());
+}
+
 bool CreatesHostPaths(const model::ServiceSpec& spec) {
   return std::any_of(spec.mounts.begin(), spec.mounts.end(), [](const model::MountSpec& mount) {
     return mount.type == model::MountType::kBind && mount.bind.create_host_path &&
@@ -93,6 +98,9 @@ Service ServiceOf(const std::string& name, const model::Shared<model::ServiceSpe
   if (!spec->image_platforms.empty()) service.image_platforms = {spec->image_platforms};
   for (const std::string& text : spec->deploy.placement.constraints) {
     if (auto constraint = ConstraintOf(text)) {
+      // Hosts had no role up to release d3e5289, so such a service may run on any of them today.
+      if (constraint->attribute == "node.role" && !constraint->equal && !FollowsSwarm(*spec))
+        continue;
       service.constraints.push_back(*std::move(constraint));
     } else {
       service.invalid_constraints.push_back(text);

@@ -60,8 +60,11 @@ struct Service {
   std::vector<model::PortId> host_ports = {};
   std::vector<std::string> host_paths = {};  // Those that may hold data, written or read.
   std::vector<std::string> beside = {};      // Services whose host it must share.
+  std::set<std::string> peers = {};          // Set by MakePlan: see quorum.h.
   std::vector<Tie> ties = {};                // Set by DataPlacement, in a copy for one container.
 };
+// Whether the service asks the engine for GPUs or other devices of a driver.
+bool ReservesDevices(const model::ServiceSpec& spec);
 // Whether the service has a host path that may hold data, and that Compose would create.
 bool CreatesHostPaths(const model::ServiceSpec& spec);
 Service ServiceOf(const std::string& name, const model::Shared<model::ServiceSpec>& spec);

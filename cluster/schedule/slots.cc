@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "cluster/schedule/misplaced.h"
 #include "cluster/schedule/mutants.h"
 #include "cluster/schedule/neighbours.h"
 #include "cluster/schedule/release_changes.h"
@@ -203,17 +204,23 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
     Slot* const slot = SlotOf(task, service);
     // It also waits for the engine of its host, without which it could not be removed anyway.
     if (slot == nullptr && service.service().global && task.engine_down) continue;
-    if (slot == nullptr) {
+    const bool misplaced =
+        HasNewPlacement(task, service.service(), view, rollout) &&
+        BreaksConstraints(placement.usage().view(), task.id->host, service.service());
+    if (slot == nullptr || (misplaced && service.service().global && slot->tasks.empty())) {
+      std::erase_if(service.slots, [&task](const Slot& one) { return one.host == task.id->host; });
       table.surplus.push_back(&task);
       continue;
     }
     const bool abandoned = IsAbandoned(task, placement.volumes());
-    SlotTask& added = slot->tasks.emplace_back(
-        SlotTask{task, !abandoned && IsCurrent(task, service, *view.desired, rollout), abandoned});
+    const bool current =
+        !abandoned && !misplaced && IsCurrent(task, service, *view.desired, rollout);
+    SlotTask& added = slot->tasks.emplace_back(SlotTask{task, current, abandoned, misplaced});
     added.removable |= abandoned;
     FollowNeighbours(service.service(), placement, added);
   }
   for (auto& [name, service] : table.services) {
+    MarkCrowded(view, rollout, service);
     for (const Slot& slot : service.slots) Count(slot, rollout, service);
   }
   return table;

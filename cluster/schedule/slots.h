@@ -18,6 +18,7 @@ struct SlotTask : AppTask {
   bool current = false;
   // Its copy of a volume was given up for one on another host. It must not run any longer.
   bool abandoned = false;
+  bool misplaced = false;  // The placement of the release excludes its host: see misplaced.h.
 };
 
 struct Slot {

@@ -21,7 +21,16 @@ bool IsLoopback(const model::PortSpec& port) {
   return ScopeOf(port) == model::PortScope::kLoopback;
 }
 
+// Several replicas are meant for several hosts.
+bool MayBeAnchor(const model::ServiceSpec& spec) {
+  return spec.single_host && !IsGlobal(spec) && ReplicasOf(spec) == 1;
+}
+
 }  // namespace
+
+bool IsSocketAnchor(const model::ServiceSpec& spec) {
+  return MayBeAnchor(spec) && absl::c_any_of(spec.mounts, IsEngineSocket);
+}
 
 std::optional<std::string> SingleHostNetworkOf(const model::ApplicationSpec& application) {
   for (const auto& [name, network] : application.networks) {
@@ -58,6 +67,7 @@ bool Affinity::Attracts(const Service& service) const {
   if (anchors.empty() || service.global) return false;
   if (!service.spec->single_host || !service.spec->deploy.placement.preferences.empty())
     return false;
+  if (!service.peers.empty()) return Binds(service.name);
   return engine_socket || service.replicas == 1;
 }
 
@@ -65,11 +75,9 @@ Affinity AffinityOf(const model::ApplicationSpec& application) {
   Affinity affinity;
   std::vector<std::string> loopback;
   for (const auto& [name, spec] : application.services) {
-    // Several replicas are meant for several hosts.
-    if (!spec->single_host || IsGlobal(*spec) || ReplicasOf(*spec) != 1) continue;
-    if (absl::c_any_of(spec->mounts, IsEngineSocket)) {
+    if (IsSocketAnchor(*spec)) {
       affinity.anchors.push_back(name);
-    } else if (absl::c_any_of(spec->ports, IsLoopback)) {
+    } else if (MayBeAnchor(*spec) && absl::c_any_of(spec->ports, IsLoopback)) {
       loopback.push_back(name);
     }
   }

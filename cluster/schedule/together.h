@@ -30,4 +30,7 @@ struct Affinity {
 };
 Affinity AffinityOf(const model::ApplicationSpec& application);
 
+// Whether the service is an anchor because it mounts the engine's socket.
+bool IsSocketAnchor(const model::ServiceSpec& spec);
+
 }  // namespace keelson::schedule

@@ -29,6 +29,7 @@ void UsageIndex::ReadAll() {
   ports_.clear();
   constraints_.clear();
   apart_rules_.clear();
+  device_users_.clear();
   for (const auto& [name, host] : view_.hosts()) hosts_.push_back({.name = name});
   for (size_t number = 0; number < hosts_.size(); ++number) ReadHost(number);
   for (const auto& [name, container] : view_.tasks()) ReadContainer(name);
@@ -112,7 +113,8 @@ void UsageIndex::ReadContainer(const model::TaskId& name) {
               .reserved = Capacity::Needed(load.cpus, load.memory),
               .ports = std::move(load.host_ports),
               .constraints = allocation.spec->deploy.placement.constraints,
-              .apart = allocation.spec->neighbours.apart};
+              .apart = allocation.spec->neighbours.apart,
+              .has_devices = ReservesDevices(*allocation.spec)};
   one.replicas = &replicas_[one.service];
   if (found->second.status) {
     one.measured = Capacity::Needed(found->second.status->cpus, found->second.status->memory);
@@ -129,6 +131,7 @@ void UsageIndex::Count(const Counted& one, int sign) {
     CountKey(apart_rules_, std::pair(one.service, entry), sign);
   if (one.host != kNoHost) {
     CountCapacity(one, sign);
+    if (one.has_devices) CountKey(device_users_, std::pair(one.service, one.host), sign);
     for (const model::PortId& port : one.ports)
       CountPort(port, one.host, one.service.ToString(), sign);
   }
@@ -188,7 +191,8 @@ void UsageIndex::Add(size_t host, const model::AppId& app, const Service& servic
               .host = host,
               .reserved = Capacity::Needed(service.cpus, service.memory),
               .ports = service.host_ports,
-              .apart = service.spec->neighbours.apart};
+              .apart = service.spec->neighbours.apart,
+              .has_devices = ReservesDevices(*service.spec)};
   one.replicas = &replicas_[one.service];
   Count(one, 1);
   trial_.push_back(std::move(one));

@@ -57,6 +57,8 @@ class UsageIndex {
   // Counts a container no longer, although it is there.
   void Remove(const model::TaskId& name);
 
+  const model::ClusterView& view() const { return view_; }
+
   // Hosts are known by their numbers, in the order of their names.
   const HostTable& table() const { return table_; }
   const std::string& NameOf(size_t host) const { return hosts_[host].name; }
@@ -87,6 +89,10 @@ class UsageIndex {
   using ApartRules = std::map<std::pair<model::ServiceId, std::string>, int>;
   const ApartRules& apart_rules() const { return apart_rules_; }
 
+  // The services that reserve devices, each with the number of a host and its containers there.
+  using DeviceUsers = std::map<std::pair<model::ServiceId, size_t>, int>;
+  const DeviceUsers& device_users() const { return device_users_; }
+
   // Changes whenever anything above does.
   uint64_t version() const { return version_; }
 
@@ -106,6 +112,7 @@ class UsageIndex {
     std::vector<model::PortId> ports = {};
     std::vector<std::string> constraints = {};
     std::vector<std::string> apart = {};
+    bool has_devices = false;
   };
 
   struct ServiceHash {
@@ -135,6 +142,7 @@ class UsageIndex {
   std::map<model::PortId, Holders> ports_;
   std::map<std::string, int> constraints_;
   ApartRules apart_rules_;
+  DeviceUsers device_users_;
 };
 
 }  // namespace keelson::schedule

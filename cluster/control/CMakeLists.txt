@@ -42,12 +42,14 @@ keelson_library(keelson_control
     deploy/discovery_advice.cc
     deploy/forecast.cc
     deploy/offline_checks.cc deploy/pending_fixes.cc
+    deploy/placement_advice.cc
     deploy/plan.cc
     deploy/port_assignment.cc
     deploy/released_files.cc
     deploy/releases.cc
     deploy/service_selection.cc
     deploy/shipped_files.cc
+    deploy/swarm.cc
     deploy/take_over.cc
     hosts/drain.cc
     hosts/hosts.cc

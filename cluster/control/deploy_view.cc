@@ -13,6 +13,8 @@
 #include "cluster/model/ownership.h"
 #include "cluster/model/route_health.h"
 #include "cluster/schedule/service.h"
+#include "cluster/schedule/socket_readers.h"
+#include "cluster/schedule/together.h"
 
 namespace keelson::control {
 namespace {
@@ -53,6 +55,24 @@ bool NeedsExactForecast(const model::ClusterView& view, const model::Application
     if (IsGlobal(*spec) || absl::c_any_of(data, ties_to_host)) continue;
     if (absl::c_any_of(data, is_uploaded)) return true;
     if (DesiredService(view, id) != nullptr && schedule::ServiceOf(name, spec).stop_first)
+      return true;
+  }
+  return false;
+}
+
+// The warnings of placement_advice.h need the containers of other applications. They are worth the
+// download when a service is new or gets another placement.
+bool NeedsOthersForAdvice(const model::ClusterView& view,
+                          const model::ApplicationSpec& application) {
+  for (const auto& [name, spec] : application.services) {
+    const model::ServiceSpec* const stored = DesiredService(view, {application.name, name});
+    if (stored != nullptr && stored->deploy.placement == spec->deploy.placement) continue;
+    if (!spec->gpus.empty() || !spec->deploy.resources.reservations.devices.empty() ||
+        schedule::IsSocketAnchor(*spec))
+      return true;
+    const auto is_external = [](const auto& network) { return network.second.external; };
+    if (schedule::AsksForProxy(*spec) &&
+        absl::c_any_of(NetworksOf(*spec, application), is_external))
       return true;
   }
   return false;
@@ -179,7 +199,8 @@ Future<bool> LoadWithoutOthers(const Context& context, model::ApplicationSpec ap
   KEELSON_AWAIT_OK(reader->Load(ClusterReader::Extent::kApp));
   const model::ClusterView& view = reader->view();
   if (view.records().Find<model::OwnershipState>({}) == nullptr ||
-      NeedsFreePort(view, application) || NeedsExactForecast(view, application))
+      NeedsFreePort(view, application) || NeedsExactForecast(view, application) ||
+      NeedsOthersForAdvice(view, application))
     co_return false;
   if (IngressSettingOf(view).labels && !ingress::AddRoutesOfLabels(&application).ok())
     co_return false;

@@ -51,6 +51,7 @@ keelson_library(kvctl_apps
     session.cc
     share_commands.cc
     stats_command.cc
+    swarm_flag.cc
     target.cc
     target_commands.cc
     target_flags.cc

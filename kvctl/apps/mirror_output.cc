@@ -111,7 +111,14 @@ void PrintSurvival(const mirror::Survival& survival, std::ostream& out) {
         << "\n";
   }
   for (const auto& [host, losses] : survival.losses) {
-    if (losses.empty()) out << "if " << host << " is lost, all services run on the other hosts\n";
+    const auto& moved = survival.moved_ports.at(host);
+    if (losses.empty() && moved.empty())
+      out << "if " << host << " is lost, all services run on the other hosts\n";
+    for (const auto& [service, to] : moved) {
+      out << "if " << host << " is lost, the loopback port of " << service << " moves to " << to
+          << ", so a program of " << host
+          << " that serves it, such as a proxy, must run there too\n";
+    }
     for (const auto& [service, reason] : losses)
       out << "if " << host << " is lost, " << service << " waits: " << reason << "\n";
   }
@@ -133,7 +140,14 @@ std::string SurvivalJson(const mirror::Survival& survival) {
     JsonArray waiting;
     for (const auto& [service, reason] : losses)
       waiting.Raw(JsonObject().Text("service", service).Text("reason", reason).Done());
-    hosts.Raw(JsonObject().Text("host", host).Raw("waiting", waiting.Done()).Done());
+    JsonArray moved;
+    for (const auto& [service, to] : survival.moved_ports.at(host))
+      moved.Raw(JsonObject().Text("service", service).Text("host", to).Done());
+    hosts.Raw(JsonObject()
+                  .Text("host", host)
+                  .Raw("waiting", waiting.Done())
+                  .Raw("moved_ports", moved.Done())
+                  .Done());
   }
   return JsonObject().Raw("mirrors", mirrors.Done()).Raw("host_losses", hosts.Done()).Done();
 }

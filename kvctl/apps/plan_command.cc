@@ -13,6 +13,7 @@
 #include "kvctl/apps/mirror_output.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
+#include "kvctl/apps/swarm_flag.h"
 #include "kvctl/apps/verbs.h"
 
 namespace keelson::kvctl {
@@ -72,7 +73,7 @@ Answer PlanTable(const model::AppId& app, const control::Plan& plan) {
         JsonObject().Text("volume", mount.name).Text("service", service).Text("host", host).Done());
   }
   JsonArray pending;
-  for (const auto& [service, fix] : plan.pending) {
+  for (const auto& [service, fix, may_be_edit] : plan.pending) {
     pending.Raw(JsonObject().Text("service", service).Text("fix", fix).Done());
   }
   answer.json = JsonObject()
@@ -177,7 +178,7 @@ void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>
   PrintVolumeNotes(plan, out);
   PrintImageVolumeNote(plan, out);
   PrintBackupPlan(plan.backups, out);
-  for (const auto& [service, fix] : plan.pending) {
+  for (const auto& [service, fix, may_be_edit] : plan.pending) {
     out << "pending for " << service << " until its next change or `kvctl up --force-recreate "
         << service << "`: " << fix << "\n";
   }
@@ -187,7 +188,9 @@ ExitCode RunPlan(Invocation& invocation) {
   KVCTL_PARSE_VALUE(invocation, package, LoadPackage(invocation));
   ApplyCopiesFlag(invocation.flags(), &package);
   const Session session(invocation);
-  return ShowPlan(session, {.package = package, .services = invocation.arguments()});
+  KVCTL_TRY_VALUE(invocation, swarm, SwarmChoiceOf(session));
+  return ShowPlan(session,
+                  {.package = package, .services = invocation.arguments(), .swarm = swarm});
 }
 
 }  // namespace
@@ -215,7 +218,7 @@ that cannot run, where each port is open, and the data that only one host has. E
 container cannot run. With two copies, it also shows which services survive the loss of each host.
 )",
        .examples = "  kvctl plan\n  kvctl plan -f compose.yaml -f prod.yaml -o json\n",
-       .flags = WithProjectFlags({CopiesFlag()}),
+       .flags = WithProjectFlags({CopiesFlag(), SwarmFlag()}),
        .max_arguments = -1,
        .default_output = OutputFormat::kTable,
        .run = RunPlan}};

@@ -14,6 +14,7 @@
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/rollout_output.h"
 #include "kvctl/apps/second_writers.h"
+#include "kvctl/apps/swarm_flag.h"
 #include "kvctl/apps/target.h"
 #include "kvctl/apps/trash_commands.h"
 #include "kvctl/apps/up_request.h"
@@ -170,6 +171,7 @@ std::vector<FlagSpec> OwnUpFlags() {
         .short_name = "y",
         .aliases = {"y"}},
        CopiesFlag(),
+       SwarmFlag(),
        TakenFlag("remove-orphans", Kind::kBool, "true"),
        TakenFlag("wait", Kind::kBool, "true")}));
 }
@@ -182,6 +184,8 @@ absl::StatusOr<int> Up(Session& session) {
   KEELSON_TRY(CheckUpFlags(invocation));
   KEELSON_TRY_VALUE(request, UpRequestOf(session, invocation.arguments(), flags.List("scale")));
   control::DeployRequest& deploy = request.deploy;
+  KEELSON_TRY_VALUE(swarm, SwarmChoiceOf(session));
+  deploy.swarm = swarm;
   deploy.start = !flags.Bool("no-start");
   if (!AgreesToUpgrades(session, deploy) || !AgreesToSecondWriters(session, deploy)) return kFailed;
   if (flags.Bool("dry-run")) return ShowDryRun(session, std::move(deploy));
@@ -239,6 +243,7 @@ compose up` does, and does not roll back.
   kvctl up -f compose.yaml -f prod.yaml -p shop
   kvctl up --scale web=3 -d
   kvctl up --copies 2
+  kvctl up --swarm -f stack.yaml -p shop
 )",
        .flags = OwnUpFlags(),
        .max_arguments = -1,

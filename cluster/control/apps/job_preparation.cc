@@ -104,6 +104,10 @@ Future<model::ApplicationSpec> PrepareJob(const Context& context, JobPreparation
   }
   KEELSON_AWAIT_OK(SealSecrets(context, &package));
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, application.name));
+  if (absl::Status valid = ApplySwarmMeaning(context, {}, CurrentRelease(view, application.name),
+                                             {service}, &application);
+      !valid.ok())
+    co_return valid;
   const PinRequest pin{.options = preparation.images, .services = {service}};
   KEELSON_AWAIT_OK(PinImages(context, view, pin, &package));
   KEELSON_AWAIT_OK(TagImageOfJob(context, view, application, service));

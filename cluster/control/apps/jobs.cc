@@ -18,6 +18,11 @@ namespace {
 model::ServiceSpec SpecOfJob(const model::ServiceSpec& service, const JobRequest& request) {
   model::ServiceSpec spec = model::WithoutServiceSettings(service);
   spec.container_name = request.container_name;
+  spec.hostname = service.hostname;
+  spec.deploy.placement.constraints = service.deploy.placement.constraints;
+  // Reserved CPUs and memory stay behind, since the host with the service's data may be full.
+  spec.deploy.resources.limits = service.deploy.resources.limits;
+  spec.deploy.resources.reservations.devices = service.deploy.resources.reservations.devices;
   if (request.publish_ports) spec.ports = service.ports;
   // A port of the whole cluster belongs to a release.
   for (model::PortSpec& port : spec.ports) port.mode = model::PortMode::kHost;

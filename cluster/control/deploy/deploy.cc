@@ -11,7 +11,9 @@
 #include "cluster/control/apps/service_changes.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/data/data_delivery.h"
+#include "cluster/control/deploy/forecast.h"
 #include "cluster/control/deploy/pending_fixes.h"
+#include "cluster/control/deploy/placement_advice.h"
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/deploy/shipped_files.h"
 #include "cluster/control/deploy_view.h"
@@ -92,12 +94,14 @@ Future<ResolvedDeployment> ReadDeployedState(const Context& context, DeployReque
   co_return std::move(state);
 }
 
-absl::Status SelectAndCheck(ResolvedDeployment* resolved) {
+absl::Status SelectAndCheck(const Context& context, ResolvedDeployment* resolved) {
   const DeployRequest& request = resolved->request;
   model::ApplicationSpec& spec = resolved->request.package.application;
   resolved->selected = SelectedServices(spec, request.services, request.scope);
   resolved->recreated =
       ServicesToRecreate(spec, request.services, request.force_recreate, request.scope);
+  KEELSON_TRY(ApplySwarmMeaning(context, request.swarm, resolved->current.get(), resolved->selected,
+                                &spec));
   spec = SelectServices(spec, request.services, resolved->current.get(), request.scope);
   KEELSON_TRY(ResolveRoutes(resolved->view, &spec));
   KEELSON_TRY(CheckNewVolumes(resolved->view, request));
@@ -162,6 +166,12 @@ Future<DeliveredRelease> DeliverRelease(const Context& context, const ResolvedDe
   ReportHeldEdits(context, resolved.selected, *pending);
   KEELSON_AWAIT_OK(ReportTrashedData(context, view, spec));
   ReportIgnoredKeys(context, view, spec);
+  if (MayNeedPlacementAdvice(view, spec)) {
+    const model::ClusterView after =
+        ForecastDeployment(view, spec.name, spec, context.now(), resolved.recreated);
+    ReportPlacementAdvice(context, after, spec);
+    ReportServicesApart(context, after, spec);
+  }
 
   KEELSON_AWAIT_OK(SendProjectData(context, view, resolved.data, request.new_volumes, &package));
   KEELSON_AWAIT_OK(UploadFiles(context, std::move(package.files)));
@@ -203,6 +213,7 @@ absl::Status CheckRelease(const model::ClusterView& view, const model::Applicati
                           const Replicas& scale) {
   if (auto routes = ingress::CheckRoutes(view, application); !routes.ok()) return Refused(routes);
   KEELSON_TRY(CheckDiscoveryKeys(view, application));
+  KEELSON_TRY(CheckSwarmSupport(view, application));
   KEELSON_TRY(CheckAdmissible(view, application, scale));
   return CheckSecondWriters(view, application);
 }
@@ -221,7 +232,7 @@ Future<ResolvedDeployment> ResolveDeployment(const Context& context, DeployReque
   KEELSON_AWAIT_VALUE(data, ResolveProjectData(context, view, options, &package));
   resolved.data = std::move(data);
 
-  if (absl::Status valid = SelectAndCheck(&resolved); !valid.ok()) co_return valid;
+  if (absl::Status valid = SelectAndCheck(context, &resolved); !valid.ok()) co_return valid;
   KEELSON_AWAIT_OK(ResolveCopies(context, view, &package));
   resolved.obstacles = {sealed.status(), CheckBackups(view, spec), CheckCopies(view, package)};
   std::erase(resolved.obstacles, absl::OkStatus());

@@ -12,6 +12,7 @@
 #include "cluster/control/data/compose_data.h"
 #include "cluster/control/data/project_data.h"
 #include "cluster/control/deploy/service_selection.h"
+#include "cluster/control/deploy/swarm.h"
 #include "cluster/control/deploy/take_over.h"
 #include "cluster/control/images/image_pinning.h"
 
@@ -35,6 +36,7 @@ struct DeployRequest {
   std::optional<std::string> commit = {};  // as in model::Release
   // The result of ReadForDeployment, if the caller has just read it.
   std::shared_ptr<const model::ClusterView> recent_view = {};
+  SwarmChoice swarm = {};
 };
 
 // The result of the first phase.

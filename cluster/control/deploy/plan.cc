@@ -8,6 +8,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/data/data_preview.h"
 #include "cluster/control/deploy/forecast.h"
+#include "cluster/control/deploy/placement_advice.h"
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/model/mirror.h"
 
@@ -87,12 +88,14 @@ void AddSurvival(const model::ClusterView& after, const compose::Package& packag
   }
 }
 
-Plan MakePlan(const model::ClusterView& view, const compose::Package& package,
-              std::set<std::string> recreated, model::Millis now) {
+Plan MakePlan(const Context& context, const model::ClusterView& view,
+              const compose::Package& package, std::set<std::string> recreated) {
+  const model::Millis now = context.now();
   const model::ApplicationSpec& spec = package.application;
   const AppId& app = spec.name;
   AddRestartedDependents(spec, CurrentRelease(view, app), &recreated);
   const model::ClusterView after = ForecastDeployment(view, app, spec, now, recreated);
+  ReportPlacementAdvice(context, after, spec);
   Plan plan{.steps = StepsBetween(view, after, app), .ports = model::PortsOf(spec)};
   if (const auto* const status = FindRolloutStatus(after, app)) plan.unplaceable = status->waiting;
   plan.discovery = DiscoveryAdviceFor(spec);
@@ -133,7 +136,7 @@ Future<Plan> PlanDeployment(const Context& context, DeployRequest request) {
   ReportIgnoredKeys(context, view, package.application);
   KEELSON_AWAIT_OK(PreviewProjectData(context, view, resolved.data, &package));
 
-  Plan plan = MakePlan(view, package, resolved.recreated, context.now());
+  Plan plan = MakePlan(context, view, package, resolved.recreated);
   for (const DataPath& path : resolved.data) plan.data_paths.insert(path.mount.path);
   plan.pending = *pending;
   for (const auto& [name, spec] : package.application.services) {

@@ -76,10 +76,24 @@ PlannedMirror PlanMirror(const model::ClusterView& view, const std::string& name
   return planned;
 }
 
-std::map<std::string, std::string> LossesWithout(model::ClusterView view, const model::AppId& app,
-                                                 const std::string& host, model::Millis now) {
-  Suppose(view, model::LiveKey(host), std::nullopt);
-  const model::ClusterView after = schedule::Forecast(std::move(view), now);
+std::map<std::string, std::string> MovedLoopbackPorts(const model::ClusterView& before,
+                                                      const model::ClusterView& after,
+                                                      const model::AppId& app) {
+  const auto is_loopback = [](const model::PortSpec& port) {
+    return ScopeOf(port) == model::PortScope::kLoopback;
+  };
+  std::map<std::string, std::string> moved;
+  for (const auto* const entry : after.TasksOf(app)) {
+    const std::optional<model::Allocation>& allocation = entry->second.allocation;
+    if (!allocation || allocation->is_job() || before.tasks().contains(entry->first)) continue;
+    if (absl::c_any_of(allocation->spec->ports, is_loopback))
+      moved[allocation->service()] = allocation->host;
+  }
+  return moved;
+}
+
+std::map<std::string, std::string> LossesIn(const model::ClusterView& after,
+                                            const model::AppId& app) {
   std::map<std::string, std::string> losses;
   for (const model::Waiting& waiting :
        after.apps().at(app).status.value_or(model::RolloutStatus()).waiting)
@@ -131,7 +145,10 @@ Survival ForecastSurvival(const model::ClusterView& view, const model::AppId& ap
       const std::string to = mirrors.at(*record.mirror).copy.value_or(host);
       if (to != host) SupposeFailover(failed, name, record, to);
     }
-    losses = LossesWithout(std::move(failed), app, host, now);
+    Suppose(failed, model::LiveKey(host), std::nullopt);
+    const model::ClusterView after = schedule::Forecast(std::move(failed), now);
+    losses = LossesIn(after, app);
+    survival.moved_ports[host] = MovedLoopbackPorts(view, after, app);
   }
   for (const auto& [name, mirror] : mirrors) survival.mirrors.push_back(mirror);
   return survival;

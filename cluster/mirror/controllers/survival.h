@@ -25,6 +25,9 @@ struct Survival {
   // For each host with a container of the application: the services of which no replica would run
   // without it, each with the reason.
   std::map<std::string, std::map<std::string, std::string>> losses = {};
+  // For those hosts: the services that would run on, but with their loopback port on the other host
+  // named here. The programs that use such a port stay behind.
+  std::map<std::string, std::map<std::string, std::string>> moved_ports = {};
 };
 
 // `view` is the forecast of the deployment.

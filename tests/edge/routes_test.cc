@@ -57,11 +57,11 @@ TEST_F(RoutesTest, ACertificateIsRenewedAfterTwoThirdsOfItsLifetime) {
 
 TEST_F(RoutesTest, AFailureDelaysTheNextOrderUnlessTheServerChanges) {
   Up("shop");
-  issued_.retry_at = 71 * kDay;
+  issued_.retry_at = 91 * kDay;
   view_.Store({kName}, issued_);
-  EXPECT_THAT(ingress::DueCertificates(view_, 70 * kDay), IsEmpty());
+  EXPECT_THAT(ingress::DueCertificates(view_, 90 * kDay), IsEmpty());
   view_.Store({}, model::IngressSetting{.acme_url = "https://other.example"});
-  EXPECT_THAT(ingress::DueCertificates(view_, 70 * kDay), ElementsAre(kName));
+  EXPECT_THAT(ingress::DueCertificates(view_, 90 * kDay), ElementsAre(kName));
 }
 
 TEST_F(RoutesTest, FiveOrdersTakeMoreThanAnHour) {

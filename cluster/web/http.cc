@@ -33,11 +33,32 @@ absl::StatusOr<Response> Perform(CURL* curl) {
     return absl::UnavailableError(curl_easy_strerror(code));
   }
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &response.status);
+  char* redirect = nullptr;
+  curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &redirect);
+  if (redirect != nullptr) response.redirect = redirect;
   for (curl_header* one = curl_easy_nextheader(curl, CURLH_HEADER, -1, nullptr); one != nullptr;
        one = curl_easy_nextheader(curl, CURLH_HEADER, -1, one)) {
     response.headers[absl::AsciiStrToLower(one->name)] = one->value;
   }
   return response;
+}
+
+void SetUpTls(CURL* curl, const Request& request) {
+  std::string ca = request.ca.value_or("");
+  curl_blob blob{ca.data(), ca.size(), CURL_BLOB_COPY};
+  if (request.ca) {
+    curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, &blob);
+  } else if (const auto bundle = SystemCaFile()) {
+    curl_easy_setopt(curl, CURLOPT_CAINFO, bundle->c_str());
+  }
+  if (request.accepts_any_certificate) {
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
+  }
+  if (request.identity) {
+    curl_easy_setopt(curl, CURLOPT_SSLCERT, request.identity->certificate_file.c_str());
+    curl_easy_setopt(curl, CURLOPT_SSLKEY, request.identity->key_file.c_str());
+  }
 }
 
 absl::StatusOr<AddressList> Lookup(const std::string& name) {
@@ -65,17 +86,12 @@ absl::StatusOr<Response> Fetch(const Request& request) {
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body->c_str());
   }
-  std::string ca = request.ca.value_or("");
-  curl_blob blob{ca.data(), ca.size(), CURL_BLOB_COPY};
-  if (request.ca) {
-    curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, &blob);
-  } else if (const auto bundle = SystemCaFile()) {
-    curl_easy_setopt(curl, CURLOPT_CAINFO, bundle->c_str());
+  if (request.method) curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method->c_str());
+  if (request.bearer_token) {
+    curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+    curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, request.bearer_token->c_str());
   }
-  if (request.identity) {
-    curl_easy_setopt(curl, CURLOPT_SSLCERT, request.identity->certificate_file.c_str());
-    curl_easy_setopt(curl, CURLOPT_SSLKEY, request.identity->key_file.c_str());
-  }
+  SetUpTls(curl, request);
   CurlList target;
   if (const auto& address = request.address) {
     const std::string host = absl::StrContains(*address, ':') ? "[" + *address + "]" : *address;

@@ -1,6 +1,7 @@
 // HTTP requests of the agents, by libcurl. Every function blocks. Any thread.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -22,17 +23,23 @@ struct Request {
     std::string certificate_file;
     std::string key_file;
   };
-  std::optional<Identity> identity = {};  // For a server that asks for a client certificate.
+  std::optional<Identity> identity = {};   // For a server that asks for a client certificate.
+  std::optional<std::string> method = {};  // In place of GET or POST.
+  std::optional<std::string> bearer_token = {};
+  bool accepts_any_certificate = false;
 };
 
 struct Response {
   int64_t status = 0;
   std::map<std::string, std::string> headers = {};  // The names are in lower case.
   std::string body = {};                            // At most 1 MiB.
+  std::optional<std::string> redirect = {};         // The absolute URL of a redirect.
 };
 
 // Follows no redirect. An error does not quote the URL, which may be secret.
 absl::StatusOr<Response> Fetch(const Request& request);
+// The seam for Fetch.
+using Fetcher = std::function<absl::StatusOr<Response>(const Request&)>;
 
 // Returns nothing unless it is a URL with http or https.
 std::optional<std::string> HostOfUrl(const std::string& url);

@@ -37,7 +37,7 @@ LAYERS = {
     "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
               ["access", "transfer"], ["setup"], ["apps"], ["convert", "services", "tune"], ["ui"], ["."]],
     "cluster": [["model", "net", "drivers/restic", "drivers/rsync", "web"],
-                ["compose", "content", "drivers/engine", "drivers/haproxy", "registry", "schedule", "targets"],
+                ["compose", "content", "drivers/dns", "drivers/engine", "drivers/haproxy", "registry", "schedule", "targets"],
                 ["mirror/controllers"], ["status"], ["agent", "api"],
                 ["backup", "discovery", "events", "ingress", "jobs", "mirror"],
                 ["control", "drivers/drbd"], ["recovery", "setup"], ["kvagent"]],
@@ -49,7 +49,7 @@ TESTING = ["bench", "tests"]
 CLUSTER_EDGES = ["cluster/agent", "cluster/api", "cluster/compose", "cluster/content",
                  "cluster/control/adapters", "cluster/drivers/engine", "cluster/kvagent", "cluster/net",
                  "cluster/backup", "cluster/drivers/drbd", "cluster/recovery", "cluster/drivers/restic", "cluster/targets", "cluster/drivers/rsync",
-                 "cluster/drivers/haproxy", "cluster/ingress", "cluster/setup", "cluster/web", "cluster/discovery", "cluster/registry"]
+                 "cluster/drivers/dns", "cluster/drivers/haproxy", "cluster/ingress", "cluster/setup", "cluster/web", "cluster/discovery", "cluster/registry"]
 
 # Scripts that a program finds by looking into their folder.
 FOUND_BY_THEMSELVES = ["tests/lab/checks", "tests/lab/scenarios"]

@@ -53,7 +53,7 @@ constexpr Topic kTopics[] = {
     {"deploy", "up plan down rollout scale config build pull push create compose convert"},
     {"observe", "ui ls ps why logs events stats images port webhook"},
     {"containers", "exec run jobs cp start stop restart kill pause unpause wait rm"},
-    {"traffic", "ingress cert service ambassador network template"},
+    {"traffic", "ingress cert dns entry service ambassador network template"},
     {"data", "volume volumes backup-target cluster"},
     {"hosts", "init node upgrade rebalance tunnel"},
     {"keys", "get put del txn watch tree history diff revert compact lease lock elect zk"},

@@ -65,6 +65,7 @@ keelson_library(keelson_control
     images/images.cc
     images/service_image.cc
     routes/certificates.cc
+    routes/dns.cc
     routes/proxies.cc
     routes/registry.cc
     routes/routes.cc

@@ -10,7 +10,6 @@
 #include "cluster/ingress/renewals.h"
 #include "cluster/ingress/routes.h"
 #include "cluster/model/codec.h"
-#include "cluster/model/public_address.h"
 #include "cluster/targets/definition.h"
 
 namespace keelson::ingress {
@@ -45,6 +44,7 @@ agent::Background Leader::Reconcile(const agent::Leadership& leader) {
     if (attempts_.size() < kMaxAttempts && attempts_.insert(name).second)
       scope_.Spawn(RunAttempt(name, leader));
   }
+  if (!std::exchange(is_asking_, true)) scope_.Spawn(AskForAdvice(leader));
   std::vector<client::Txn> writes;
   for (const auto& [name, canary] : DecideCanaries(context_.view(), context_.now())) {
     writes.push_back(Replacement(context_, name, canary));
@@ -103,19 +103,12 @@ client::Future<model::Issuer> Leader::FindIssuer(std::string name, agent::Leader
 
 Attempt Leader::AttemptFor(const std::string& name, const agent::Leadership& leader) const {
   const model::ClusterView& view = context_.view();
-  Attempt attempt{.name = name, .setting = IngressSettingOf(view), .now = context_.now};
+  Attempt attempt{
+      .name = name, .hosts = ProbedHostsOf(view), .zones = Zones(view), .now = context_.now};
   if (const auto* const stored = view.records().Find<model::Certificate>({name}))
     attempt.record = *stored;
-  for (const auto& [host_name, host] : view.hosts()) {
-    if (!host.live && host.info) attempt.lost_addresses.insert(host.info->address);
-    const auto public_address = model::PublicAddressOf(host.settings);
-    if (!public_address || !host.info) continue;
-    if (host.live) {
-      attempt.private_addresses[*public_address] = host.info->address;
-    } else {
-      attempt.lost_addresses.insert(*public_address);
-    }
-  }
+  attempt.setting = SettingForRenewal(IngressSettingOf(view), attempt.record, context_.now());
+  attempt.binding = SecretOf(view, model::Issuer::kBindingPrefix + attempt.setting.acme_url);
   const std::string key = model::KeyFor<model::Certificate>({name});
   attempt.save = [key, leader,
                   revision = view.RevisionOf(key)](const model::Certificate& record) mutable {
@@ -128,6 +121,23 @@ Attempt Leader::AttemptFor(const std::string& name, const agent::Leadership& lea
     return absl::OkStatus();
   };
   return attempt;
+}
+
+// The time of the next question belongs to the name, so a CA that always wants a renewal at once
+// causes only one order in that time.
+agent::Background Leader::AskForAdvice(agent::Leadership leader) {
+  const std::vector<std::string> names = AdvisableCertificates(context_.view(), context_.now());
+  std::erase_if(next_advice_, [this](const auto& one) { return one.second <= context_.now(); });
+  for (const std::string& name : names) {
+    if (next_advice_.contains(name) || !leader.holds() || attempts_.contains(name)) continue;
+    const auto ask = [kv = context_.client.kv(), attempt = AttemptFor(name, leader)] {
+      return absl::StatusOr<model::Millis>(FollowAdvice(kv, attempt));
+    };
+    KEELSON_AWAIT_RESULT(next, workers_.Run(ask));
+    next_advice_[name] = next.value_or(0);
+  }
+  KEELSON_AWAIT(context_.Sleep(absl::Seconds(5)));
+  is_asking_ = false;
 }
 
 agent::Background Leader::RunAttempt(std::string name, agent::Leadership leader) {

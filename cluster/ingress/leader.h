@@ -1,6 +1,7 @@
 // Writes routes, canaries and certificates while this agent is the scheduler leader.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 
@@ -15,7 +16,7 @@ class Leader {
  public:
   explicit Leader(agent::LeaderContext context)
       : context_(std::move(context)),
-        workers_(client::EventLoop(context_.client), kMaxAttempts + 1) {}
+        workers_(client::EventLoop(context_.client), kMaxAttempts + 2) {}
 
   void Start() {
     scope_.Spawn(
@@ -28,12 +29,15 @@ class Leader {
   agent::Background Reconcile(const agent::Leadership& leader);
   client::Future<client::Done> WriteRoutes(agent::Leadership leader);
   agent::Background RunAttempt(std::string name, agent::Leadership leader);
+  agent::Background AskForAdvice(agent::Leadership leader);
   client::Future<model::Issuer> FindIssuer(std::string name, agent::Leadership leader);
   Attempt AttemptFor(const std::string& name, const agent::Leadership& leader) const;
 
   const agent::LeaderContext context_;
   engine::Workers workers_;  // Its own, because an order takes long.
   std::set<std::string> attempts_;
+  bool is_asking_ = false;
+  std::map<std::string, model::Millis> next_advice_;  // When to ask the CA about a name again.
   agent::Scope scope_;
 };
 

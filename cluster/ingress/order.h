@@ -2,11 +2,12 @@
 #pragma once
 
 #include <functional>
-#include <map>
-#include <set>
+#include <optional>
 #include <string>
 
 #include "client/keelson/kv.h"
+#include "cluster/ingress/name_probe.h"
+#include "cluster/ingress/zones.h"
 #include "cluster/model/ingress_records.h"
 
 namespace keelson::ingress {
@@ -15,17 +16,19 @@ struct Attempt {
   std::string name = {};
   model::Certificate record = {};
   model::Issuer issuer = {};
-  model::IngressSetting setting = {};
-  std::set<std::string> lost_addresses = {};  // Of lost hosts, which may still be in the DNS.
-  // The addresses of live hosts, by their public ones.
-  std::map<std::string, std::string> private_addresses = {};
+  model::IngressSetting setting = {};  // As SettingForRenewal returns it.
+  std::optional<model::Issuer> binding = {};
+  ProbedHosts hosts = {};
+  Zones zones = {};
   std::function<model::Millis()> now = {};
   // Fails if this agent no longer leads, or if a user has changed the record.
   std::function<absl::Status(const model::Certificate&)> save = {};
 };
 
-// All three block.
+// All four block.
 absl::Status Obtain(const client::Kv& kv, Attempt attempt);
+// Stores the time of renewal that the CA suggests, if any. Returns when to ask again.
+model::Millis FollowAdvice(const client::Kv& kv, Attempt attempt);
 // Stores the error, delays the next attempt, and returns `status`.
 absl::Status RecordFailure(Attempt attempt, const absl::Status& status);
 absl::StatusOr<model::Issuer> NewIssuer(const client::Kv& kv, const std::string& name,

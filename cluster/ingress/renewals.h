@@ -8,13 +8,31 @@
 
 namespace keelson::ingress {
 
+// Whether the certificate is valid, and is renewed by its own CA although the setting is `acme_url`.
+// That one may be a staging server, which no browser trusts.
+bool StaysWithItsCa(const model::Certificate& record, const std::string& acme_url,
+                    model::Millis now);
+
+// The setting with the ACME server that gets the next order of `record`.
+model::IngressSetting SettingForRenewal(model::IngressSetting setting,
+                                        const model::Certificate& record, model::Millis now);
+
 // The names that need an attempt now. The one that has waited longest comes first.
 std::vector<std::string> DueCertificates(const model::ClusterView& view, model::Millis now);
+
+// The certificates whose CA may want them renewed earlier than planned.
+std::vector<std::string> AdvisableCertificates(const model::ClusterView& view, model::Millis now);
 
 // A record outlives its route until it expires, so that `down` and `up` cost no order.
 std::vector<std::string> UselessCertificates(const model::ClusterView& view, model::Millis now);
 
 // The pause after the order with this number. Let's Encrypt allows five failures an hour.
 model::Millis PauseAfterOrder(int64_t orders);
+
+// An order whose finalization was interrupted stays `processing` until it expires, for days.
+bool HasStuckOrder(const model::Certificate& record, model::Millis now);
+
+// Spreads certificates over the window. Every leader chooses the same time for a certificate.
+model::Millis TimeInWindow(model::Millis start, model::Millis end, const std::string& renewal_id);
 
 }  // namespace keelson::ingress

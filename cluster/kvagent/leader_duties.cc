@@ -74,6 +74,8 @@ LeaderDuties::LeaderDuties(const Host::Parts& parts, Host& host,
       observations_(host.observations()),
       senders_(client::EventLoop(parts.client)),
       ingress_(context_),
+      dns_(context_),
+      entries_(parts.client, host, outages.name, outages.run_directory),
       outages_(parts, host, WithNetwork(std::move(outages), tls)) {}
 
 events::OutageReporter::Options LeaderDuties::WithNetwork(events::OutageReporter::Options options,
@@ -90,8 +92,8 @@ events::OutageReporter::Options LeaderDuties::WithNetwork(events::OutageReporter
     return senders_.Run([url, tls] {
       auto page = FetchMemberPage(url, tls);
       if (!page.ok())
-        ProcessLog().Warn("can't read a member's metrics", page.status(),
-                          JsonObject().Text("member", url));
+        AgentLog(Log).Warn("can't read a member's metrics", page.status(),
+                           JsonObject().Text("member", url));
       return page;
     });
   };
@@ -104,6 +106,8 @@ void LeaderDuties::Start() {
         [kv = context_.client.kv(), webhook, body] { return PostToWebhook(kv, webhook, body); });
   };
   ingress_.Start();
+  dns_.Start();
+  entries_.Start();
   outages_.Start();
   scope_.Spawn(events::RunOutageRecorder(context_));
   scope_.Spawn(jobs::RunSchedules(context_, jobs::SystemZone));

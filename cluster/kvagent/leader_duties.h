@@ -2,11 +2,14 @@
 #pragma once
 
 #include "cluster/events/outage_reporter.h"
+#include "cluster/ingress/dns_leader.h"
+#include "cluster/ingress/entry_holder.h"
 #include "cluster/ingress/leader.h"
 
 namespace keelson::agent {
 
-// Loop thread only. All but the outage reporter act only while this agent is the scheduler leader.
+// Loop thread only. All but the outage reporter and the holder of entry addresses act only while
+// this agent is the scheduler leader.
 class LeaderDuties {
  public:
   // The constructor completes `outages` with its functions for the network.
@@ -23,6 +26,8 @@ class LeaderDuties {
   const status::Observations& observations_;
   engine::Workers senders_;
   ingress::Leader ingress_;
+  ingress::DnsLeader dns_;
+  ingress::EntryHolder entries_;
   events::OutageReporter outages_;
   Scope scope_;
 };

@@ -15,6 +15,7 @@
 #include "client/keelson/identity.h"
 #include "cluster/drivers/engine/container_api.h"
 #include "cluster/drivers/engine/network_api.h"
+#include "cluster/ingress/entry_holder.h"
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/kvagent/host_agent.h"
 #include "cluster/kvagent/host_mirrors.h"
@@ -93,6 +94,7 @@ absl::Status Leave(const AgentFlags& flags) {
   ::unlink(TunnelKeyFile(flags).c_str());
   ::unlink(PluginSocketOf(flags).c_str());
   status.Update(DetachMirrors(flags));
+  status.Update(ingress::RemoveEntryAddresses(flags.run_directory));
   status.Update(ingress::RemoveProxy({flags.name, flags.data_directory, flags.run_directory}));
   return status;
 }

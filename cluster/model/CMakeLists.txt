@@ -6,6 +6,6 @@ keelson_library(keelson_model
        service_address.cc service_spec.cc spec_hash.cc task_health.cc task_status.cc volume.cc
        cron.cc event_records.cc ingress_records.cc job_records.cc route_health.cc route_spec.cc tunnel.cc endpoint_index.cc registry_records.cc
        slot_hostname.cc volume_options.cc
-       deleted_volume.cc dns_records.cc
+       deleted_volume.cc dns_records.cc entry_health.cc
        app_limits.cc confinement.cc ownership.cc task_output.cc
   DEPS keelson_base absl::status absl::statusor absl::strings absl::str_format absl::time)

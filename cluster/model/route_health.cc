@@ -134,7 +134,9 @@ std::string CertificateNameFor(const ClusterView& view, const std::string& host)
   if (own != nullptr && own->source == Certificate::Source::kUser) return host;
   const std::string wildcard = WildcardOver(host);
   const auto* const wider = view.records().Find<Certificate>({wildcard});
-  return wider != nullptr && wider->source == Certificate::Source::kUser ? wildcard : host;
+  if (wider == nullptr || !wider->for_hosts) return host;
+  const bool lasts_longer = own == nullptr || wider->expires >= own->expires;
+  return wider->source == Certificate::Source::kUser || lasts_longer ? wildcard : host;
 }
 
 const PortClaim* ClaimOfWebPorts(const ClusterView& view) {

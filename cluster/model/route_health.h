@@ -16,8 +16,8 @@ IngressSetting IngressSettingOf(const ClusterView& view);
 // The names of the routes that use TLS.
 std::set<std::string> TlsNamesOf(const ClusterView& view);
 
-// The name of the record that serves `host`. A user's wildcard goes before an automatic
-// certificate. An automatic wildcard serves only its own routes, with which its renewals end.
+// The name of the record that serves `host`. A user's certificate goes before an automatic one.
+// Of an automatic wildcard and the name's own certificate, the one that lasts longer serves.
 std::string CertificateNameFor(const ClusterView& view, const std::string& host);
 
 // A claim of port 80 or 443, or null.

@@ -1,6 +1,6 @@
 // The records with a secret that a new cluster cannot make again: webhooks, the certificates that
-// users have added, and the CA of private names. They are sealed under the cluster's secret, so the
-// store gets their keys, sealed for the recovery file, before each of its backups.
+// users have added, the CA of private names, and the credentials of providers. They are sealed
+// under the cluster's secret, so the store gets their keys, sealed for the recovery file, before each of its backups.
 #pragma once
 
 #include <string>
@@ -21,6 +21,8 @@ void ForEachSealedRecord(const model::ClusterView& view, Visit visit) {
   for (auto [key, record] : view.records().Of<Issuer>()) {
     if (key.name == Issuer::kCluster)
       visit("the CA of private names", KeyFor<Issuer>(key), record, record.for_managers);
+    if (key.name != Issuer::kCluster && key.name != Issuer::kAcme)
+      visit("the credentials " + key.name, KeyFor<Issuer>(key), record, record.for_managers);
   }
   for (const auto& [key, stored] : view.records().Of<Certificate>()) {
     if (stored.source != Certificate::Source::kUser) continue;

@@ -1,9 +1,10 @@
-// The problems of routes and certificates.
+// The problems of routes, entry addresses and certificates.
 #include <algorithm>
 #include <map>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/model/entry_health.h"
 #include "cluster/model/host_health.h"
 #include "cluster/model/route_health.h"
 #include "cluster/status/sources.h"
@@ -102,6 +103,21 @@ model::RouteProblem JudgeRoute(const model::ClusterView& view, const model::Rout
   return found;
 }
 
+void AddEntryProblems(const model::ClusterView& view, Problems& out) {
+  for (const auto& [key, entry] : view.records().Of<model::EntryAddress>()) {
+    const auto problem = ProblemOfEntry(view, key.name);
+    if (!problem) continue;
+    const bool is_broken = problem->kind == model::RouteProblem::Kind::kBroken;
+    out.push_back(
+        {.kind = Kind::kRouteBroken,
+         .subject = "entry address " + key.name,
+         .cause = absl::StrCat("the entry address ", key.name, ": ", problem->message),
+         .advice = "The cluster keeps trying. `kvctl entry ls` lists all entry addresses.",
+         .severity = is_broken ? Severity::kFailure : Severity::kWarning,
+         .why = problem->message});
+  }
+}
+
 }  // namespace
 
 void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problems& out) {
@@ -124,6 +140,8 @@ void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problem
     if (judged.kind == Trouble::kPending) out.back().alert_after = kSlowWorkAlertAfter;
     causes.Follow({state.route.app, state.route.service}, out.back());
   }
+
+  AddEntryProblems(view, out);
 
   std::set<std::string> names;  // A wildcard serves several routes.
   for (const std::string& host : TlsNamesOf(view)) names.insert(CertificateNameFor(view, host));

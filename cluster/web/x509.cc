@@ -103,6 +103,21 @@ std::string Signed(const CertificatePtr& certificate, EVP_PKEY* key, absl::Time 
   return PemOf(certificate.get());
 }
 
+std::optional<std::string> RenewalIdOf(X509* certificate) {
+  constexpr int kTagAndLength = 2;
+  constexpr int kMaxShortLength = 127;
+  const ASN1_OCTET_STRING* const key = X509_get0_authority_key_id(certificate);
+  const ASN1_INTEGER* const serial = X509_get0_serialNumber(certificate);
+  const int size = i2d_ASN1_INTEGER(serial, nullptr);
+  if (key == nullptr || size <= kTagAndLength || size > kMaxShortLength) return std::nullopt;
+  std::array<unsigned char, kMaxShortLength> der{};
+  unsigned char* end = der.data();
+  i2d_ASN1_INTEGER(serial, &end);
+  const unsigned char* const id = ASN1_STRING_get0_data(key);
+  return absl::StrCat(absl::WebSafeBase64Escape(std::string(id, id + ASN1_STRING_length(key))), ".",
+                      absl::WebSafeBase64Escape(std::string(der.data() + kTagAndLength, end)));
+}
+
 Bundle FactsOf(X509* certificate) {
   const auto time = [](const ASN1_TIME* value) {
     std::tm parts{};
@@ -114,7 +129,8 @@ Bundle FactsOf(X509* certificate) {
                             issuer.size());
   Bundle bundle{.issuer = issuer.data(),
                 .begins = time(X509_get0_notBefore(certificate)),
-                .expires = time(X509_get0_notAfter(certificate))};
+                .expires = time(X509_get0_notAfter(certificate)),
+                .renewal_id = RenewalIdOf(certificate)};
   const std::unique_ptr<GENERAL_NAMES, FreeBy<GENERAL_NAMES_free>> names(
       static_cast<GENERAL_NAMES*>(
           X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));

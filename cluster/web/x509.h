@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -46,6 +47,8 @@ struct Bundle {
   std::string issuer = {};
   absl::Time begins = {};
   absl::Time expires = {};
+  // The name under which its CA knows it (RFC 9773, 4.1). Absent if it does not name the CA's key.
+  std::optional<std::string> renewal_id = {};
 };
 // The certificates and the key may stand in any order.
 absl::StatusOr<Bundle> ReadBundle(const std::string& pem);

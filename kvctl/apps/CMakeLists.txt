@@ -13,6 +13,7 @@ keelson_library(kvctl_apps
     copy_command.cc
     copy_files.cc
     display.cc
+    dns_commands.cc
     down_command.cc
     drain_command.cc
     edge_output.cc

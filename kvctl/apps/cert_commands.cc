@@ -125,7 +125,9 @@ std::vector<Command> CertCommands() {
       {.name = "cert renew",
        .arguments = "NAME",
        .summary = "Order a certificate now, and wait for it",
-       .details = "Renewals are automatic. This command also ends the pause after a failure, so "
+       .details = "Renewals are automatic. This command orders from the CA of `kvctl ingress set`, "
+                  "whichever has issued\nthe present certificate. It also ends the pause after a "
+                  "failure, so "
                   "mind the CA's limits.\n",
        .examples = "  kvctl cert renew shop.example.com\n",
        .min_arguments = 1,

@@ -111,6 +111,23 @@ ExitCode RunIngressLs(Invocation& invocation) {
   return session.ShowListing(answer);
 }
 
+// Says which certificates a change of the CA leaves as they are.
+absl::Status CheckChangeOfCa(const Session& session) {
+  const Invocation& invocation = session.invocation();
+  const ParsedFlags& flags = invocation.flags();
+  if (!flags.Given("acme-url") || flags.Bool("replace-certificates")) return absl::OkStatus();
+  const std::string& url = flags.String("acme-url");
+  KEELSON_TRY_VALUE(kept,
+                    control::FindCertificatesOfOtherCas(
+                        session.context(), url.empty() ? model::IngressSetting().acme_url : url)
+                        .Get());
+  if (kept.empty()) return absl::OkStatus();
+  invocation.err() << "The valid certificates (" << kept.size()
+                   << ") stay with their CA, which also renews them. `kvctl cert renew NAME` "
+                      "replaces one, and --replace-certificates all.\n";
+  return absl::OkStatus();
+}
+
 ExitCode RunIngressSet(Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
   const std::string& file = flags.String("acme-cacert");
@@ -141,8 +158,15 @@ ExitCode RunIngressSet(Invocation& invocation) {
   if (const absl::Status valid = CheckProxyFlags(session); !valid.ok())
     return absl::IsInvalidArgument(valid) ? invocation.Misused(std::string(valid.message()))
                                           : invocation.Report(valid);
+  if (const absl::Status safe = CheckChangeOfCa(session); !safe.ok())
+    return session.ReportFailedChange(safe);
   const auto setting = control::EditIngressSetting(session.context(), edit).Get();
   if (!setting.ok()) return session.ReportFailedChange(setting.status());
+  if (flags.Bool("replace-certificates")) {
+    const auto asked = control::ReplaceCertificatesOfOtherCas(session.context()).Get();
+    if (!asked.ok()) return session.ReportFailedChange(asked.status());
+    invocation.err() << "The certificates are being ordered; `kvctl cert ls` shows the results.\n";
+  }
   if (const absl::Status applied = AwaitProxyFlags(session); !applied.ok())
     return session.ReportFailedChange(applied);
   invocation.writer().Show(
@@ -169,18 +193,21 @@ std::vector<Command> IngressCommands() {
       {.name = "ingress set",
        .summary = "Change the settings for routes and their certificates",
        .details = "The command prints all settings. A change of --labels applies to each "
-                  "application at its next\n`kvctl up`. A change of --acme-url orders all "
-                  "certificates again. It needs an admin.\n",
+                  "application at its next\n`kvctl up`. A change of --acme-url replaces no "
+                  "valid certificate. It needs an admin.\n",
        .examples =
            "  kvctl ingress set --acme-email ops@example.com\n  kvctl ingress set --labels=false\n"
            "  kvctl ingress set --trusted-proxies 10.0.0.2 --proxy-protocol\n",
        .flags = WithProxyFlags(
            {{"labels", kBool, "", "Make routes from Traefik's labels and from VIRTUAL_HOST"},
-            {"probe", kBool, "", "Order a certificate only if its name leads to the cluster"},
+            {"probe", kBool, "",
+             "Order a name's first certificate only if it leads to the cluster"},
             {"acme-url", kString, "URL",
              "The directory of the ACME server; \"\" means Let's Encrypt"},
             {"acme-cacert", kString, "FILE", "The CA of that server, if the hosts do not trust it"},
-            {"acme-email", kString, "ADDRESS", "The contact of the ACME account"}}),
+            {"acme-email", kString, "ADDRESS", "The contact of the ACME account"},
+            {"replace-certificates", kBool, "",
+             "Replace the valid certificates of other ACME servers"}}),
        .run = RunIngressSet}};
 }
 

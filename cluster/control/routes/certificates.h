@@ -17,6 +17,13 @@ Future<Done> RemoveCertificate(const Context& context, std::string name);
 // Asks for an attempt now, and waits for its result.
 Future<model::Certificate> RenewCertificate(const Context& context, std::string name);
 
+// The valid certificates that stay with their CA if `acme_url` becomes the setting. It fails if an
+// older agent would replace them.
+Future<std::vector<std::string>> FindCertificatesOfOtherCas(const Context& context,
+                                                            std::string acme_url);
+// Asks the present CA for a successor of each such certificate, and does not wait.
+Future<Done> ReplaceCertificatesOfOtherCas(const Context& context);
+
 // Applies `edit` atomically, and yields the result.
 Future<model::IngressSetting> EditIngressSetting(const Context& context,
                                                  std::function<void(model::IngressSetting&)> edit);

@@ -17,6 +17,7 @@
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/deploy/shipped_files.h"
 #include "cluster/control/deploy_view.h"
+#include "cluster/control/routes/proxies.h"
 #include "cluster/control/routes/registry.h"
 #include "cluster/control/routes/routes.h"
 #include "cluster/control/volumes/backups.h"
@@ -233,6 +234,7 @@ Future<ResolvedDeployment> ResolveDeployment(const Context& context, DeployReque
   resolved.data = std::move(data);
 
   if (absl::Status valid = SelectAndCheck(context, &resolved); !valid.ok()) co_return valid;
+  KEELSON_AWAIT_OK(CheckRouteFeatures(context, view, spec));
   KEELSON_AWAIT_OK(ResolveCopies(context, view, &package));
   resolved.obstacles = {sealed.status(), CheckBackups(view, spec), CheckCopies(view, package)};
   std::erase(resolved.obstacles, absl::OkStatus());

@@ -16,6 +16,11 @@ cmd_bench() {
     (cmd_containers --list >/dev/null)  # Installs and builds what the lab needs.
     PYTHONPATH=tests:deploy exec python3 bench/addresses/addresses.py "${@:2}"
   fi
+  if [ "${1:-}" = --published ]; then
+    need wrk
+    (cmd_containers --list >/dev/null)
+    PYTHONPATH=tests:deploy exec python3 bench/addresses/published.py "${@:2}"
+  fi
   if [ "${1:-}" = --ingress ]; then
     need nghttp2-client
     (cmd_containers --list >/dev/null)

@@ -71,6 +71,18 @@ def driver(lab: Lab, count: int) -> str:
     return ""
 
 
+@check("network-driver-reboot", "such a container with a restart policy returns after a reboot", spoils=True)
+def driver_after_reboot(lab: Lab, _: int) -> str:
+    host = lab["h1"]
+    Project(lab, "rebooted", WEB).up()
+    host.docker("network", "create", "-d", "keelson", "--ipam-driver", "null", "rebooted_default")
+    host.docker("run", "-d", "--init", "--restart", "always", "--name", "box", "--network", "rebooted_default", *HTTPD)
+    host.power_off()
+    host.power_on()
+    wait_until("the container reaches the service", lambda: box_reaches(lab, "web"), 60)
+    return ""
+
+
 @check("network-driver-slow", "a current engine starts such a container only when its DNS works, also on a slow host",
        engines=(UNSTABLE,) * 3, spoils=True)
 def driver_on_slow_host(lab: Lab, _: int) -> str:

@@ -6,7 +6,7 @@ from lab.check import check
 from lab.cluster import Lab
 from lab.commands import require, wait_until
 from lab.host import REGISTRY
-from lab.project import Project, ids
+from lab.project import Project, ids, on
 from lab.registry import start_registry
 from lab.visitors import Visitors
 
@@ -101,3 +101,49 @@ def nginx_in_a_container(lab: Lab, count: int) -> str:
     require(ids(project.containers()) == before, "the container was replaced")
     wait_until("the warning is gone", lambda: "check failed" not in project.the("proxy")["status"], 60)
     return result
+
+
+# The check is slow, so the file is late. The reload copies the file, as a program would read it.
+READER = f"""\
+  web:
+    <<: *base
+    command: sh -c 'trap "wget -qO /dev/null reader/stopped-$$(hostname -i); exit" TERM; sleep 100000 & wait'
+    environment: {{VERSION: "$VERSION"}}
+    expose: [80]
+    {on("h2")}
+  reader:
+    <<: *base
+    command: nc -ll -p 80 -e sh -c 'head -n 1 >>/tmp/stops; cat /tmp/loaded >>/tmp/stops'
+    configs: [{{source: list, target: /list}}]
+    {on("h1")}
+configs:
+  list: {{file: list.tmpl, x-template: {{check: "sh -c 'sleep 0.5' {{}}", reload: cp /list /tmp/loaded}}}}
+"""
+
+
+@check("template-drain", "a container is stopped only after the templates have dropped it", calm=True)
+def rollouts_wait_for_templates(lab: Lab, _: int) -> str:
+    project = Project(lab, "listed", READER, VERSION="1")
+    project.write("list.tmpl", "{{#service listed-web}}\nserver {{address}};\n{{/service listed-web}}\n")
+    project.up()
+    old = project.the("web")["state"]["address"]
+
+    def read(path: str) -> str:
+        return project.kvctl("exec", "reader", "cat", path, check=False).stdout
+
+    wait_until("the file lists the container", lambda: old in read("/list"), 60)
+    project.kvctl("exec", "reader", "cp", "/list", "/tmp/loaded")
+    project.set(VERSION="2")
+    project.up()
+    wait_until("the old container is stopped", lambda: f"stopped-{old}" in read("/tmp/stops"), 60)
+    require(f"server {old};" not in read("/tmp/stops"), "the container was stopped while the file listed it")
+    return ""
+
+
+@check("template-first-file", "the first file of a container is checked, too", calm=True)
+def first_file_is_checked(lab: Lab, _: int) -> str:
+    project = Project(lab, "unchecked", "  app: {<<: *base, configs: [{source: file, target: /file}]}\n"
+                                        "configs: {file: {content: bad, x-template: {check: 'grep good {}'}}}\n")
+    project.up()
+    wait_until("the failed check is reported", lambda: "its check failed" in project.the("app")["status"], 30)
+    return ""

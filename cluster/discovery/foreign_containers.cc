@@ -76,10 +76,26 @@ agent::Background ForeignContainers::ReadEngine() {
       containers_[id] = {*found, {}};
       if (is_guest) containers_[id].nameservers = EngineNameserversOf(found->process);
     }
+    UpdateEngineMembers();
     has_read_ = true;
     Publish();
   }
   reading_ = false;
+}
+
+void ForeignContainers::UpdateEngineMembers() {
+  EngineMembers members;
+  for (const auto& [id, known] : containers_) {
+    if (!known.container.is_active()) continue;
+    for (const auto& [network, endpoint] : known.container.endpoints) {
+      const auto address = net::Ipv4::Parse(endpoint.address);
+      if (!address || !network.starts_with(absl::StrCat(agent::kOverlayNetwork, "."))) continue;
+      net::Member member{.address = *address, .names = {known.container.name}, .ready = true};
+      member.names.insert(member.names.end(), endpoint.aliases.begin(), endpoint.aliases.end());
+      members[network].push_back(std::move(member));
+    }
+  }
+  if (std::exchange(engine_members_, members) != members) parts_.changed();
 }
 
 void ForeignContainers::OnViewChanged() {
@@ -149,6 +165,10 @@ void ForeignContainers::AddDnsSettings(net::NetworkState& state) const {
     }
     state.container_dns.push_back(std::move(dns));
   }
+  // Until the agent has read the engine, the engine's name server answers.
+  if (!parts_.host.containers().has_synced()) return;
+  const auto find = [this](const auto& id) { return parts_.host.containers().Find(id); };
+  AddEngineNames(parts_.host.local_state().allocations, find, engine_members_, state);
 }
 
 void ForeignContainers::AddContainer(const engine::ForeignContainer& container,

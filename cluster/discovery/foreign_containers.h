@@ -8,6 +8,7 @@
 #include <string>
 
 #include "cluster/agent/host.h"
+#include "cluster/discovery/engine_names.h"
 #include "cluster/discovery/health_checks.h"
 #include "cluster/drivers/engine/foreign_api.h"
 
@@ -23,7 +24,7 @@ class ForeignContainers {
     std::string name;
     std::string range;
     Probe probe;
-    std::function<void()> changed;  // The guests have changed.
+    std::function<void()> changed;  // The guests or the names have changed.
   };
   explicit ForeignContainers(Parts parts);
 
@@ -62,6 +63,7 @@ class ForeignContainers {
   agent::Background ReadEngine();
   bool KnowsAddresses() const;
   const model::ForeignReport& LastReport() const;
+  void UpdateEngineMembers();
   void Publish();
   void AddContainer(const engine::ForeignContainer& container, model::ForeignReport& report) const;
   void CompleteInstances(model::ForeignReport& report);
@@ -70,6 +72,7 @@ class ForeignContainers {
   HealthChecks checks_;
   std::map<std::string, Known> containers_;  // By id.
   std::map<std::string, Reservation> reserved_;
+  EngineMembers engine_members_;
   std::set<std::string> outdated_;  // Ids.
   bool must_list_ = false;
   bool reading_ = false;

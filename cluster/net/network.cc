@@ -97,7 +97,7 @@ class NetworkProcess {
   // On the worker thread.
   void Prepare(const std::string& text, bool is_new);
   Problems Reconcile();
-  void GuardAgainstFlush();
+  void ServeAlone();
   void Tell(Problems problems);
   void Post(std::function<void()> task) { asio::post(loop_, std::move(task)); }
 
@@ -193,6 +193,7 @@ void NetworkProcess::Act(const ControlSteps& steps) {
     worker_.Add([this, successor = steps.give_sockets] {
       saver_.Flush();  // The successor starts from the file.
       data_plane_.ExpectSuccessor();
+      namespaces_.ExpectSuccessor();
       flush_guard_.Release();
       Post([this, successor] { GiveTo(successor); });
     });
@@ -233,7 +234,9 @@ Problems NetworkProcess::Reconcile() {
   return problems;
 }
 
-void NetworkProcess::GuardAgainstFlush() {
+// Sets up what must not exist while another process, perhaps of an older version, takes over.
+void NetworkProcess::ServeAlone() {
+  namespaces_.ForgetSuccessor();
   if (current_ == nullptr || !data_plane_.has_firewall()) return;
   const absl::Status held = flush_guard_.Hold(current_->state().subnet);
   if (!held.ok()) Log(std::string(ToStd(held.message())));
@@ -267,7 +270,7 @@ void NetworkProcess::OnApplied(const std::string& answer) {
   }
   // Until a state is in use, clients wait in the sockets that were handed over.
   if (in_use_) stock_.Clear();
-  if (core_.phase() == ControlCore::Phase::kServing) worker_.Add([this] { GuardAgainstFlush(); });
+  if (core_.phase() == ControlCore::Phase::kServing) worker_.Add([this] { ServeAlone(); });
   Act(core_.OnApplied(answer));
 }
 

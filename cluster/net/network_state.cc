@@ -141,6 +141,11 @@ Network StateReader::ReadNetwork(const JsonValue& json, const std::string& place
         {Address(service, "address", Place(place + "services", network.services.size())),
          service.TextsOf("names"), service.BoolOf("down")});
   }
+  if (json.Find("engine_members") != nullptr) {
+    std::vector<Member>& members = network.engine_members.emplace();
+    for (const JsonValue& member : json.ItemsOf("engine_members"))
+      members.push_back(ReadMember(member, Place(place + "engine_members", members.size())));
+  }
   return network;
 }
 

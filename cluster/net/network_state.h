@@ -88,6 +88,9 @@ struct Network {
   std::vector<Member> members = {};
   std::vector<std::string> names = {};  // those that exist even if no member has them
   std::vector<Service> services = {};
+  // For a network with its own subnet: the running containers, with their addresses in it. Their
+  // names take the place of those of `members`. Absent if only the engine knows them.
+  std::optional<std::vector<Member>> engine_members = {};
 
   friend bool operator==(const Network&, const Network&) = default;
 };
@@ -115,7 +118,8 @@ struct PublishedPort {
 struct ContainerDns {
   Ipv4 address;
   std::vector<std::string> nameservers = {};  // the service's `dns`, in place of the host's
-  // The container is also in a network of the engine, whose names only the engine knows.
+  // The container is also in a network of the engine. It needs the engine's name server unless the
+  // state has `engine_members`.
   bool uses_engine_dns = false;
   std::map<std::string, std::string> links = {};  // by alias: a name below service.keelson
   // Keelson did not start the container, so it may have another default route, and may leave.

@@ -65,6 +65,17 @@ std::string ServiceJson(const Service& service) {
       .Done();
 }
 
+std::string NetworkJson(const Network& network) {
+  JsonObject object;
+  object.Bool("internal", network.internal)
+      .Raw("names", TextsJson(network.names))
+      .Raw("members", ListJson(network.members, MemberJson))
+      .Raw("services", ListJson(network.services, ServiceJson));
+  if (network.engine_members)
+    object.Raw("engine_members", ListJson(*network.engine_members, MemberJson));
+  return object.Done();
+}
+
 std::string TargetJson(const TargetAddress& target) {
   return JsonObject().Text("address", target.address.Text()).Int("port", target.port).Done();
 }
@@ -114,14 +125,7 @@ std::string ToJson(const NetworkState& state) { return ToJson(state, ToJson(stat
 
 std::string ToJson(const NetworkState& state, const std::string& hosts) {
   JsonObject networks;
-  for (const auto& [name, network] : state.networks) {
-    networks.Raw(name, JsonObject()
-                           .Bool("internal", network.internal)
-                           .Raw("names", TextsJson(network.names))
-                           .Raw("members", ListJson(network.members, MemberJson))
-                           .Raw("services", ListJson(network.services, ServiceJson))
-                           .Done());
-  }
+  for (const auto& [name, network] : state.networks) networks.Raw(name, NetworkJson(network));
   JsonObject object;
   if (state.tunnel) object.Raw("tunnel", TunnelJson(*state.tunnel));
   JsonObject registry;

@@ -164,6 +164,17 @@ TEST_F(SharedNetworkTest, AReverseLookupGivesANameThatLeadsBackToTheAddress) {
   EXPECT_THAT(Ask(shop_, "9.0.210.10.in-addr.arpa", 12).records, ElementsAre("PTR db.commons"));
 }
 
+TEST_F(SharedNetworkTest, ANetworkWithASubnetAnswersWithItsOwnAddresses) {
+  Member db = shop().members[2];
+  db.address = *Ipv4::Parse("172.28.0.5");
+  shop().services.clear();
+  shop().engine_members = std::vector<Member>{db};
+  Use();
+  EXPECT_THAT(Ask(shop_, "db").records, ElementsAre("A 172.28.0.5"));
+  EXPECT_THAT(Ask(shop_, "5.0.28.172.in-addr.arpa", 12).records,
+              ElementsAre("PTR shop-db-1.shop_default"));
+}
+
 // Both `web` and `db` have addresses. `db` has the alias `Database`.
 class ServiceNamesTest : public DnsDeskTest {
  protected:

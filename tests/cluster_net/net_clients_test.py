@@ -4,16 +4,11 @@ net_clients_test.py BUILD/bin. Needs root; exits with 77 without it.
 """
 
 import ipaddress
-import os
-import shutil
 import socket
 import struct
-import sys
-import unittest
 
-import net_faults_test
-from net_faults_test import WithHosts, sh
-from net_harness import program_of, wait_until
+from net_faults_test import WithHosts, main, sh
+from net_harness import wait_until
 from net_hosts_test import CONTAINERS, batch, inside, seen_from, state
 
 WEB = CONTAINERS["web1"][1]
@@ -145,9 +140,4 @@ class ClientsTest(WithHosts):
 
 
 if __name__ == "__main__":
-    net_faults_test.PROGRAM = program_of(sys.argv)
-    missing = [name for name in ("ip", "nft", "iptables", "nsenter") if not shutil.which(name)]
-    if os.geteuid() != 0 or missing:
-        print(f"skipped: needs {' '.join(missing) or 'root'}")
-        sys.exit(77)
-    unittest.main(defaultTest="ClientsTest")
+    main()

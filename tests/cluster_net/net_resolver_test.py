@@ -18,6 +18,7 @@ from net_faults_test import WithHosts, connects, enter, main, sh
 from net_harness import Host, wait_until
 from net_hosts_test import CONTAINERS, MTU, PREFIX, batch, inside, state
 
+TAKE_OVER = b'{"take_over":true}\n'
 GATEWAY = "10.210.1.1"
 ENGINE = "127.0.0.11"
 WEB1 = CONTAINERS["web1"][1]
@@ -125,6 +126,18 @@ class ResolverTest(WithHosts):
         self.await_redirect("web1")
         self.tell(1, container_dns=[{"address": WEB1, "uses_engine_dns": True}])
         wait_until("the redirect is removed", lambda: "keelson-dns" not in sh("web1", "nft list tables"))
+
+    def test_a_successor_finds_no_redirect_that_an_older_version_could_not_serve(self) -> None:
+        self.start_container("web1")
+        lan = {"members": [{"address": WEB1}], "engine_members": [{"address": "172.28.0.5", "names": ["nas"]}]}
+        self.tell(1, container_dns=[{"address": WEB1, "uses_engine_dns": True}],
+                  networks=state(1)["networks"] | {"lan": lan})
+        wait_until("127.0.0.11 knows the name", lambda: ask("web1", ENGINE, "nas", timeout=0.2) == "172.28.0.5")
+        with self.hosts[1].call() as successor:
+            successor.sendall(TAKE_OVER)
+            successor.recv(1)
+            self.assertNotIn("keelson-dns", sh("web1", "nft list tables"))
+            self.assertNotIn("guard_keelson", sh("h1", "nft list tables"))
 
     def test_the_redirect_does_not_open_the_loopback_addresses_of_a_container(self) -> None:
         for space in ("web1", "web2"):

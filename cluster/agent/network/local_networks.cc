@@ -118,6 +118,12 @@ Attachments AttachmentsOf(const model::Allocation& allocation) {
   return attachments;
 }
 
+std::optional<std::string> EngineNetworkOf(const model::Allocation& allocation,
+                                           const std::string& network) {
+  const model::NetworkSpec* const spec = FindLocalNetwork(allocation, network);
+  return spec != nullptr ? std::optional(EngineNameOf(network, *spec)) : std::nullopt;
+}
+
 std::vector<Subnet> EngineSubnetsOf(const model::Allocation& allocation) {
   std::vector<Subnet> subnets;
   for (const auto& [name, network] : allocation.networks) {

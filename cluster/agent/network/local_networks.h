@@ -32,6 +32,10 @@ struct Attachments {
 };
 Attachments AttachmentsOf(const model::Allocation& allocation);
 
+// The engine's name for one of the container's networks, if that is a local one.
+std::optional<std::string> EngineNetworkOf(const model::Allocation& allocation,
+                                           const std::string& network);
+
 // The subnets of the container's local networks.
 std::vector<net::Subnet> EngineSubnetsOf(const model::Allocation& allocation);
 

@@ -25,14 +25,14 @@ Sharing SharingOf(const model::AppId& app, const std::string& name,
 
 std::map<std::string, int64_t> NetworkRanksOf(const model::Allocation& allocation,
                                               const NetworkUsers& users) {
-  std::vector<std::tuple<Sharing, int64_t, bool, std::string>> order;
+  std::vector<std::tuple<Sharing, int64_t, bool, bool, std::string>> order;
   for (const auto& [name, attachment] : allocation.spec->networks) {
     const auto found = allocation.networks.find(name);
     const model::NetworkSpec network =
         found != allocation.networks.end() ? found->second : model::NetworkSpec();
     // The complement reverses the order of the priorities, and cannot overflow.
     order.emplace_back(SharingOf(allocation.app(), name, network, users), ~attachment.gw_priority,
-                       network.internal, name);
+                       !HasSubnet(network), network.internal, name);
   }
   std::sort(order.begin(), order.end());
   std::map<std::string, int64_t> ranks;

@@ -26,6 +26,7 @@ void ReadNetworkSettings(const JsonValue& settings, Container& container) {
   }
   for (const auto& [name, network] : settings.MembersOf("Networks")) {
     container.networks.insert(name);
+    container.addresses[name] = network.TextOf("IPAddress");
     if (!container.address.empty()) continue;
     container.address = network.TextOf("IPAddress");
     // A stopped container keeps the address that it was created with.

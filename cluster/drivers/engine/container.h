@@ -69,6 +69,7 @@ struct Container {
   std::string hostname = {};
   std::string network_mode = {};  // in Docker's words: "host", "container:ID", ...
   std::string finished_at = {};
+  std::map<std::string, std::string> addresses = {};  // by network; empty unless it runs
 
   // Returns the label's value, which is empty if the container lacks the label.
   std::string Label(const std::string& name) const;

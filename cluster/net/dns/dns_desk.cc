@@ -167,8 +167,10 @@ bool DnsDesk::AnswerFromRegistry(Ipv4 asker, size_t limit, std::string& answer) 
 bool DnsDesk::JudgeReverse(const DnsScope& scope, size_t limit, std::string& answer) {
   const auto address = ReversedAddress(query_.name);
   if (!address) return false;
-  if (!names_->state().range.Contains(*address) && !kOverflowBlock.Contains(*address)) return false;
   const auto found = scope.by_address.find(address->bits);
+  if (found == scope.by_address.end() && !names_->state().range.Contains(*address) &&
+      !kOverflowBlock.Contains(*address))
+    return false;
   const DnsScope::Named* const named =
       found == scope.by_address.end() ? nullptr : found->second.get();
   const std::string name =

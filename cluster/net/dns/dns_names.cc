@@ -41,14 +41,24 @@ class ScopeMaker {
   void Add(const std::string& name, const Network& network) {
     scope_->internal &= network.internal;
     for (const std::string& known : network.names) Declare(known, name);
-    for (const Member& member : network.members) {
-      std::unique_ptr<DnsScope::Named>& named = scope_->by_address[member.address.bits];
-      if (named == nullptr) {
-        named = std::make_unique<DnsScope::Named>(DnsScope::Named{&member, "", name});
-      }
-      for (const std::string& known : member.names) Enter(scope_->names, known, name, named.get());
-      if (!member.service.empty()) Enter(scope_->names, kTasks + member.service, name, named.get());
+    const bool has_own_addresses = network.engine_members && asker_ == Asker::kContainer;
+    for (const Member& member : has_own_addresses ? *network.engine_members : network.members) {
+      const DnsScope::Named* const named = NamedOf(member, name);
+      for (const std::string& known : member.names) Enter(scope_->names, known, name, named);
+      if (!member.service.empty()) Enter(scope_->names, kTasks + member.service, name, named);
     }
+    if (!has_own_addresses) return;
+    for (const Member& member : network.members) {
+      NamedOf(member, name);
+      for (const std::string& known : member.names) Declare(known, name);
+    }
+  }
+
+  const DnsScope::Named* NamedOf(const Member& member, const std::string& network) {
+    std::unique_ptr<DnsScope::Named>& named = scope_->by_address[member.address.bits];
+    if (named == nullptr)
+      named = std::make_unique<DnsScope::Named>(DnsScope::Named{&member, "", network});
+    return named.get();
   }
 
   void AddTaskNames(const std::string& name, const Network& network, const Service& service) {
@@ -100,8 +110,8 @@ class ScopeMaker {
     return answering_.try_emplace(name, network).first->second == network;
   }
 
-  void Enter(decltype(DnsScope::names)& names, const std::string& name,
-                    const std::string& network, const DnsScope::Named* named) {
+  void Enter(decltype(DnsScope::names)& names, const std::string& name, const std::string& network,
+             const DnsScope::Named* named) {
     for (const std::string& form : FormsOf(name, network)) {
       if (!Claim(form, network)) continue;
       std::vector<const DnsScope::Named*>& members = names[form];

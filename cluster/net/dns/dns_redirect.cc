@@ -97,6 +97,11 @@ void DnsRedirect::ReleaseGuests(const ContainerNamespaces& namespaces) {
 absl::Status DnsRedirect::Reconcile(const NetworkState& state,
                                     const ContainerNamespaces& namespaces) {
   ReleaseGuests(namespaces);
+  const auto has_engine_names = [](const auto& one) {
+    return one.second.engine_members.has_value();
+  };
+  const bool replaces_engine =
+      !expects_successor_ && std::ranges::any_of(state.networks, has_engine_names);
   absl::Status first_failure;
   for (const Ipv4 address : state.local) {
     const auto found = namespaces.find(address);
@@ -104,7 +109,7 @@ absl::Status DnsRedirect::Reconcile(const NetworkState& state,
     const NetworkNamespace& space = found->second;
     // A container can get the rule by mistake, while the state still describes its predecessor.
     const ContainerDns settings = DnsSettingsOf(state, address);
-    const bool wanted = !settings.uses_engine_dns;
+    const bool wanted = !settings.uses_engine_dns || replaces_engine;
     const auto known = redirected_.find(address);
     if (wanted == (known != redirected_.end() && known->second == space.port)) continue;
     absl::Status status;

@@ -28,10 +28,15 @@ class DnsRedirect {
   // engine's server. Continues after a failure, and returns the first one.
   absl::Status Reconcile(const NetworkState& state, const ContainerNamespaces& namespaces);
 
+  // While this is set, all containers in a network of the engine use the engine's server. A
+  // successor of an older version would neither know their names nor remove the rule.
+  void set_expects_successor(bool expects) { expects_successor_ = expects; }
+
  private:
   void ReleaseGuests(const ContainerNamespaces& namespaces);
 
   Commands& commands_;
+  bool expects_successor_ = false;
   std::map<Ipv4, int> redirected_;  // the port of the namespace that has the rule
   ContainerNamespaces guests_;      // Their own name server must work again after they have left.
 };

@@ -1,5 +1,6 @@
 #include "cluster/net/links/namespace_watch.h"
 
+#include <future>
 #include <utility>
 
 namespace keelson::net {
@@ -19,6 +20,21 @@ void NamespaceWatch::Resync() {
   if (!queued_.exchange(true)) thread_.Add([this] { RunResync(); });
 }
 
+void NamespaceWatch::ExpectSuccessor() {
+  expects_successor_ = true;
+  const auto done = std::make_shared<std::promise<void>>();
+  const std::future<void> finished = done->get_future();
+  thread_.Add([this, done] {
+    RunResync();
+    done->set_value();
+  });
+  finished.wait();
+}
+
+void NamespaceWatch::ForgetSuccessor() {
+  if (expects_successor_.exchange(false)) Resync();
+}
+
 std::optional<std::string> NamespaceWatch::problem() {
   const std::lock_guard lock(mutex_);
   return problem_;
@@ -32,6 +48,7 @@ void NamespaceWatch::RunResync() {
   if (names == nullptr) return;
   absl::Status status = UpdateContainerNamespaces(bridge_, names->state().subnet, namespaces_);
   found_(namespaces_);
+  redirect_.set_expects_successor(expects_successor_);
   status.Update(redirect_.Reconcile(names->state(), namespaces_));
   lock.lock();
   problem_ = status.ok() ? std::nullopt : std::optional<std::string>(status.message());

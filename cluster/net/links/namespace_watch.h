@@ -25,6 +25,9 @@ class NamespaceWatch {
   void Use(std::shared_ptr<const DnsNames> names);
   // Call it when a container may have started or ended.
   void Resync();
+  // As DnsRedirect::set_expects_successor. The first blocks until the rules have changed.
+  void ExpectSuccessor();
+  void ForgetSuccessor();
   // Returns the first failure of the last resync that has finished. Each resync tries again.
   std::optional<std::string> problem();
 
@@ -37,6 +40,7 @@ class NamespaceWatch {
   std::shared_ptr<const DnsNames> names_;
   std::optional<std::string> problem_;
   std::atomic<bool> queued_ = false;
+  std::atomic<bool> expects_successor_ = false;
   DnsRedirect redirect_;                   // of the thread
   ContainerNamespaces namespaces_;         // of the thread
   WorkerPool thread_{{.min_threads = 1}};  // last: it uses all of the above

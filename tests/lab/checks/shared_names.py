@@ -2,7 +2,7 @@
 
 from lab.check import check
 from lab.cluster import Lab
-from lab.commands import require
+from lab.commands import require, wait_until
 from lab.project import Project, on
 
 # The name of the shared network sorts before that of any project's own.
@@ -44,5 +44,36 @@ def own_network_answers(lab: Lab, _: int) -> str:
         found = addresses_of(own, name)
         require(not found & addresses_of(own, f"{name}.a-commons"), f"while it is down, {name} leads to {found}")
     for project in (own, other):
+        project.kvctl("down")
+    return ""
+
+
+STRANGER = f"""
+  one: {{<<: *base, hostname: store, {on("h1")}}}
+  two: {{<<: *base, hostname: cache, container_name: stranger-two, {on("h1")}}}
+"""
+IN_BOTH = f"""
+  web: {{<<: *base, networks: [default, lan], {on("h1")}}}
+  store: {{<<: *base, networks: {{lan: {{ipv4_address: 172.31.8.10}}}}}}
+  cache: {{<<: *base}}
+networks:
+  lan: {{ipam: {{config: [{{subnet: 172.31.8.0/24}}]}}}}
+"""
+
+
+@check("names-beside-subnet", "a container that is also in a network with a subnet sees no name of another project", calm=True)
+def engine_names_stay_apart(lab: Lab, _: int) -> str:
+    host, stranger, own = lab["h1"], Project(lab, "stranger", STRANGER), Project(lab, "twofold", IN_BOTH)
+    stranger.up()
+    own.up()
+    wait_until("the engine's name server is out of the way", lambda: not addresses_of(own, "stranger-two"), 30)
+    require(addresses_of(own, "store") == {"172.31.8.10"}, f"store leads to {addresses_of(own, 'store')}")
+    cache = addresses_of(own, "cache")
+    require(len(cache) == 1 and cache == addresses_of(own, "cache.twofold_default"), f"cache leads to {cache}")
+    network = host.docker("network", "ls", "--quiet", "--filter", "label=keelson.network=twofold_lan").strip()
+    host.docker("run", "--detach", "--init", "--name", "by-hand", "--network", network, "demo:1", "sleep", "1000")
+    wait_until("a container that was started by hand has its name", lambda: addresses_of(own, "by-hand"), 30)
+    host.docker("rm", "--force", "by-hand")
+    for project in (own, stranger):
         project.kvctl("down")
     return ""

@@ -24,6 +24,21 @@ bool RunsSideBySide(const model::ClusterView& view, const model::ServiceId& serv
   return has_new && kinds.size() > 1;
 }
 
+// Whether the service returns to a version that was ready before the last good release.
+bool IsReturn(const model::AppView& app, const model::RolloutStatus& status,
+              const std::string& service, const std::string& document_hash) {
+  bool was_ready = false;
+  for (const auto& [number, release] : app.releases) {
+    const auto spec = release.application.services.find(service);
+    if (number > status.good.value_or(0) || status.never_ready.contains(number) ||
+        spec == release.application.services.end() ||
+        DocumentHash(spec->second, release.application) != document_hash)
+      continue;
+    was_ready = number != status.good;
+  }
+  return was_ready;
+}
+
 double Percent(int64_t part, int64_t all) {
   return 100.0 * static_cast<double>(part) / static_cast<double>(std::max<int64_t>(all, 1));
 }
@@ -87,9 +102,11 @@ std::map<std::string, std::optional<Canary>> DecideCanaries(const model::Cluster
       const std::optional<model::CanarySpec>& settings = spec->canary;
       if (!settings || changes.contains(name)) continue;
       const Canary* const stored = view.records().Find<Canary>({name});
-      if (stored == nullptr &&
-          RunsSideBySide(view, {id, service}, DocumentHash(spec, release->application))) {
-        changes[name] = Canary{id, release->number, app.status->attempt, now};
+      const std::string hash = DocumentHash(spec, release->application);
+      if (stored == nullptr && RunsSideBySide(view, {id, service}, hash)) {
+        const bool is_return = IsReturn(app, *app.status, service, hash);
+        changes[name] = Canary{id, release->number, app.status->attempt, now,
+                               is_return ? Canary::State::kPassed : Canary::State::kRunning};
       }
       if (stored == nullptr || stored->state != Canary::State::kRunning) continue;
       if (const Canary next = Judged(view, name, *stored, *settings, now); next != *stored)

@@ -186,6 +186,10 @@ def canary(programs: Path) -> str:
         shop.set(STATUS="201")
         shop.up()
         wait_until("only the new release responds", lambda: lab.user.news("visitor").endswith("201 " * 30), 60)
+        undone = shop.kvctl("rollout undo")
+        wait_until("only the first release responds", lambda: lab.user.news("visitor").endswith("200 " * 30), 60)
+        verdict = json.loads(lab.kvctl("get", "/keelson/places/_/canaries/shop/web", "--print-value-only").stdout)
+        require(verdict["state"] == "passed" and "message" not in verdict, f"a canary was judged: {verdict} {undone.stderr}")
         return f"{codes.count('500')} requests failed, {share:.0%} while the canary ran"
 
 

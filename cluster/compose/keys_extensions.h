@@ -6,9 +6,10 @@
 namespace keelson::compose {
 
 inline constexpr Key kRouteFields[] = {
-    Key{"host"}.Help("The domain name."),
+    Key{"host"}.Help("The domain name, or a wildcard such as *.example.com."),
     Key{"path"}.Help("The prefix of the paths that lead to the service."),
     Key{"port", kInteger}.Between(1, 65535).Help("The container's port."),
+    Key{"redirect"}.Help("The name or URL to which the route redirects, instead of a port."),
     Key{"protocol"}.OneOf("https|http|grpc"),
     Key{"strip_path", kSwitch}.Help("Removes the prefix before the container gets the request."),
     Key{"allow", kTexts}.Help("The addresses and ranges that may connect."),

@@ -94,7 +94,7 @@ keelson_package(agent keelson-agent admin
   ${libc} nftables iptables iproute2)
 # Docker may come from anywhere. The others serve moves, backups and second copies of volumes, routes,
 # schedules and the tunnel. A host works without them, and reports the lack.
-set(CPACK_DEBIAN_AGENT_PACKAGE_RECOMMENDS "docker.io | docker-ce, rsync, restic, drbd-utils, e2fsprogs, kmod, haproxy, ca-certificates, tzdata, wireguard-tools, wireguard-go")
+set(CPACK_DEBIAN_AGENT_PACKAGE_RECOMMENDS "docker.io | docker-ce, rsync, restic, drbd-utils, e2fsprogs, kmod, haproxy, knot-dnsutils, ca-certificates, tzdata, wireguard-tools, wireguard-go")
 set(CPACK_DEBIAN_KVCTL_PACKAGE_RECOMMENDS "openssh-client, ca-certificates, tzdata")
 keelson_package(kvctl keelson-client admin
   "command line of Keelson, for people and scripts"

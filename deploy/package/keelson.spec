@@ -48,7 +48,7 @@ This package has kvd, one member of the store.
 Summary: Containers over many hosts: the agent
 AutoReqProv: no
 Requires: glibc >= %{keelson_glibc}, nftables, iptables, iproute
-Recommends: (docker-ce or moby-engine), rsync, restic, drbd-utils, e2fsprogs, kmod, haproxy
+Recommends: (docker-ce or moby-engine), rsync, restic, drbd-utils, e2fsprogs, kmod, haproxy, knot-utils
 Recommends: ca-certificates, tzdata, wireguard-tools
 
 %description agent

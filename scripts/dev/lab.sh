@@ -6,7 +6,7 @@ cmd_containers() {
   [ "$(id -u)" -eq 0 ] || die 'containers: needs root, for networks and engines: sudo ./dev containers'
   need docker.io containerd runc tini busybox-static nftables iptables iproute2 util-linux curl \
     docker-compose docker-registry apache2-utils e2fsprogs debian-archive-keyring mount hostname procps \
-    python3-dnspython rsync restic openssh-client haproxy pebble python3-h2 wireguard-tools wireguard-go tcpdump socat python3-selenium
+    python3-dnspython rsync restic openssh-client haproxy pebble knot knot-dnsutils python3-h2 wireguard-tools wireguard-go tcpdump socat python3-selenium
   command -v docker >/dev/null || need docker-cli  # Since Debian 13, docker.io lacks the command.
   [[ "$*" != *console* && "$*" != *--checks && "$*" != *"--checks -"* ]] || need_browser
   [[ "$*" != *kafka* && "$*" != *--checks ]] || need maven  # It fetches Kafka.

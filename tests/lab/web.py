@@ -52,15 +52,17 @@ class Pebble:
 
     FLAGS = ("--acme-url", f"https://{USER_ADDRESS}:14000/dir", "--acme-cacert", "/root/pebble.crt")
 
-    def __init__(self, user: Machine, lifetime: int = 90 * 86400) -> None:
+    def __init__(self, user: Machine, lifetime: int = 90 * 86400, own_names: bool = True, **config: object) -> None:
+        """Without `own_names`, the caller runs the name server. `config` adds to pebble's configuration."""
         self._user = user
         self_signed(user, "/root/pebble", f"IP:{USER_ADDRESS}")
         user.write("/root/pebble.json", json.dumps({"pebble": {
             "listenAddress": f"{USER_ADDRESS}:14000", "managementListenAddress": f"{USER_ADDRESS}:15000",
             "certificate": "/root/pebble.crt", "privateKey": "/root/pebble.key", "httpPort": 80, "tlsPort": 443,
-            "certificateValidityPeriod": lifetime}}))
-        user.start("names", "pebble-challtestsrv", f"-dns01={USER_ADDRESS}:53", "-management=127.0.0.1:8055",
-                   "-defaultIPv4=", "-defaultIPv6=", "-http01=", "-https01=", "-tlsalpn01=")
+            "certificateValidityPeriod": lifetime, **config}}))
+        if own_names:
+            user.start("names", "pebble-challtestsrv", f"-dns01={USER_ADDRESS}:53", "-management=127.0.0.1:8055",
+                       "-defaultIPv4=", "-defaultIPv6=", "-http01=", "-https01=", "-tlsalpn01=")
         user.start("pebble", "pebble", "-config", "/root/pebble.json", "-dnsserver", f"{USER_ADDRESS}:53",
                    PEBBLE_VA_NOSLEEP="1", PEBBLE_WFE_NONCEREJECT="20")
         wait_until("pebble responds", lambda: user.run(

@@ -9,6 +9,7 @@ wg wireguard-tools wireguard-tools
 wireguard-go wireguard-go wireguard-go -
 /etc/ssl/certs/ca-certificates.crt ca-certificates ca-certificates -
 haproxy haproxy haproxy routes and HTTPS
+knsupdate knot-dnsutils knot-utils -
 rsync rsync rsync moves of volumes
 restic restic restic backups
 ssh openssh-client openssh-clients backups by SFTP

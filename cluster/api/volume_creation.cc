@@ -137,7 +137,7 @@ absl::Status FindComposeMounts(const engine::Docker& docker,
       const auto stopped = docker.Run(engine::StopContainer(container.id, kStopTimeout));
       if (!stopped.ok() && !absl::IsNotFound(stopped.status())) return stopped.status();
     }
-    if (container.labels["com.docker.compose.oneoff"] == "True") continue;
+    if (container.labels[engine::kOneOffLabel] == "True") continue;
     const auto mounts = docker.Run(engine::ListMounts(container.id));
     if (absl::IsNotFound(mounts.status())) continue;
     if (!mounts.ok()) return mounts.status();

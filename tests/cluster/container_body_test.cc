@@ -106,5 +106,15 @@ TEST(ContainerBodyTest, AServiceThatSharesNamespacesJoinsTheirOwner) {
   EXPECT_EQ(body.Find("HostConfig")->TextOf("PidMode"), "container:c1");
 }
 
+TEST(ContainerBodyTest, AnImageIsMountedOnlyByDocker28OrLater) {
+  const std::string spec =
+      R"({"volumes":[{"type":"image","source":"site:1","target":"/site","image":{"subpath":"www"}}]})";
+  EXPECT_EQ(
+      ToJson(*BodyOf(spec).Find("HostConfig")->Find("Mounts")),
+      R"([{"Type":"image","Source":"site:1","Target":"/site","ImageOptions":{"Subpath":"www"}}])");
+  EXPECT_FALSE(engine::CheckSupport(testing::Parsed<model::ServiceSpec>(spec), "27.5.1").ok());
+  EXPECT_TRUE(engine::CheckSupport(testing::Parsed<model::ServiceSpec>(spec), "28.0.0").ok());
+}
+
 }  // namespace
 }  // namespace keelson

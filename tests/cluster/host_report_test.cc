@@ -77,5 +77,22 @@ TEST_F(HostReportTest, OnlyAViewThatReadsTheApplicationHasTheOutputOfAHook) {
   }
 }
 
+TEST_F(HostReportTest, OnlyAViewThatReadsTheApplicationHasTheResultsOfStopHooks) {
+  const model::TaskId task{"h1", model::AllocationId("a")};
+  report_.SetStatus(
+      task.allocation,
+      model::TaskStatus{.slot = model::SlotId::Parse("shop/web/1"),
+                        .pre_stop_output = "secret",
+                        .pre_stop_failure = "pre_stop \"dump secret\": web hook exited"});
+  const auto output = store_.AnswerTxn(true, ++revision_).success(0).request_put();
+  const auto status = store_.AnswerTxn(true, ++revision_).success(0).request_put();
+  EXPECT_EQ(status.value().find("secret"), std::string::npos);
+  for (const auto& order : {std::vector{output, status}, std::vector{status, output}}) {
+    model::ClusterView view;
+    for (const auto& put : order) ASSERT_TRUE(view.Apply(put.key(), &put.value(), 1).ok());
+    EXPECT_EQ(view.tasks().at(task).status, report_.statuses().at(task.allocation));
+  }
+}
+
 }  // namespace
 }  // namespace keelson

@@ -167,6 +167,14 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
       }
     }
     body.Remove("MacAddress");
+    // These of Docker Compose's labels are new, or differ for a job; see ComposeRulesTest.
+    JsonValue& labels = *body.Find("Labels");
+    labels.Remove(engine::kOneOffLabel);
+    labels.Remove(engine::kConfigHashLabel);
+    if (labels.TextOf(engine::kHashLabel) == model::kJobHash) {
+      labels.Remove(engine::kServiceLabel);
+      labels.Remove(engine::kNumberLabel);
+    }
     // Docker reads these values like missing fields.
     std::erase_if(body.members, [](const auto& member) {
       return member.second == JsonValue::Bool(false) ||

@@ -157,7 +157,8 @@ TEST_F(StartStepsTest, CommandsRunAfterTheStartAndBeforeTheStop) {
 TEST_F(StartStepsTest, AFailedCommandFailsTheStartAndIsTriedAgain) {
   engine_.EndProgramsWith(3, "no such table\n");
   Want({Web("a", R"({"image":"nginx","post_start":[{"command":["warm","up"]}]})")});
-  EXPECT_EQ(states_["a"].message, R"(post_start "warm up" exited with code 3: no such table)");
+  EXPECT_EQ(states_["a"].message,
+            R"(post_start "warm up": web hook exited with status 3: no such table)");
   EXPECT_FALSE(states_["a"].ready());
   EXPECT_EQ(engine_.Find(kWeb)->status, "exited");
   // That it was stopped for this is no failure of its own.

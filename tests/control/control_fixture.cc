@@ -105,9 +105,9 @@ std::vector<std::string> ControlTest::Running() const {
   for (const auto& host : hosts_) {
     for (const auto& [id, container] : host->engine().containers()) {
       if (container.status != "running") continue;
+      const auto slot = model::SlotId::Parse(container.body.Find("Labels")->TextOf("keelson.seat"));
       running.push_back(
-          absl::StrCat(container.body.Find("Labels")->TextOf("com.docker.compose.service"), " ",
-                       container.body.TextOf("Image")));
+          absl::StrCat(slot.value().service.name, " ", container.body.TextOf("Image")));
     }
   }
   std::sort(running.begin(), running.end());

@@ -139,6 +139,7 @@ std::map<model::ServiceId, ProblemRules::Replicas> ProblemRules::CountReplicas()
     for (const auto& [id, container] : host->engine().containers()) {
       if (!host->has_power() || container.status != "running") continue;
       const JsonValue& labels = *container.body.Find("Labels");
+      if (labels.TextOf("com.docker.compose.oneoff") == "True") continue;
       Replicas& replicas = counts[{model::AppId(labels.TextOf("com.docker.compose.project")),
                                    labels.TextOf("com.docker.compose.service")}];
       ++(container.body.TextOf("Image") == "broken:1" ? replicas.crashing : replicas.serving);

@@ -106,7 +106,8 @@ int64_t Quiet::Running(const std::string& app, const std::string& service,
     for (const auto& [id, container] : host->engine().containers()) {
       const JsonValue& labels = *container.body.Find("Labels");
       if (container.status != "running" || labels.TextOf("com.docker.compose.project") != app ||
-          labels.TextOf("com.docker.compose.service") != service) {
+          labels.TextOf("com.docker.compose.service") != service ||
+          labels.TextOf("com.docker.compose.oneoff") == "True") {
         continue;
       }
       if (container.body.TextOf("Image") == image) ++running;

@@ -201,8 +201,8 @@ bool ReplacesAfterExit(const std::optional<model::Allocation>& desired, const Ob
 
 Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed) {
   if (!observed.container) {
-    const bool should_run = desired && !desired->stopped && !FinalExitCodeOf(observed);
-    return should_run ? Action::kCreate : Action::kNone;
+    const bool should_exist = desired && (!desired->stopped || desired->create_stopped);
+    return should_exist && !FinalExitCodeOf(observed) ? Action::kCreate : Action::kNone;
   }
   const Container& container = *observed.container;
   if (container.run == Container::Run::kRemoving) return Action::kNone;
@@ -281,6 +281,8 @@ model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
     status.phase = Phase::kPreparing;
   if (ReplacesAfterExit(desired, observed)) status.phase = Phase::kPreparing;
   status.warning = observed.warning;
+  status.pre_stop_output = observed.pre_stop_output;
+  status.pre_stop_failure = observed.pre_stop_failure;
   if (observed.held && status.message.empty()) status.message = "a backup is in progress";
   if (!desired && observed.removed_as_failed) status.health = Health::kFailing;
   if (container && observed.ended_unseen) DescribeEndedUnseen(status);

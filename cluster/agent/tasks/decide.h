@@ -77,6 +77,8 @@ struct Observed {
   Usage usage = {};
   std::optional<std::string> warning = {};
   SharedNetwork shared_network = SharedNetwork::kIntact;
+  std::optional<std::string> pre_stop_output = {};  // as in model::TaskStatus
+  std::optional<std::string> pre_stop_failure = {};
 };
 
 // The final exit code of a container that was removed before the agent saw its exit.

@@ -39,16 +39,26 @@ absl::Status HookFailure(const std::string& hook, int64_t exit_code, std::string
       absl::StrCat(hook, " exited with code ", exit_code, tail.empty() ? "" : ": ", tail));
 }
 
-client::Future<client::Done> RunHooks(engine::Link& link, std::string container, std::string kind,
-                                      std::vector<model::Hook> hooks) {
+client::Future<client::Done> RunHooks(engine::Link& link, engine::Container container,
+                                      std::string kind, std::vector<model::Hook> hooks,
+                                      std::string* printed) {
+  constexpr size_t kMaxPrintedBytes = 2000;
   constexpr absl::Duration kHookTimeout = absl::Minutes(10);
   for (const model::Hook& hook : hooks) {
-    KEELSON_AWAIT_VALUE(exec, link.Run(engine::CreateExec(container, ExecOptionsOf(hook))));
+    KEELSON_AWAIT_VALUE(exec, link.Run(engine::CreateExec(container.id, ExecOptionsOf(hook))));
     KEELSON_AWAIT_VALUE(output, link.Run(engine::RunExec(exec, kHookTimeout)));
     KEELSON_AWAIT_VALUE(exit_code, link.Run(engine::InspectExec(exec)));
+    if (printed != nullptr) {
+      printed->append(output);
+      if (printed->size() > kMaxPrintedBytes) printed->erase(0, printed->size() - kMaxPrintedBytes);
+    }
     if (exit_code == 0) continue;
-    co_return HookFailure(absl::StrCat(kind, " \"", absl::StrJoin(hook.command, " "), "\""),
-                          exit_code.value_or(-1), std::move(output));
+    // The middle part is Docker Compose's message, which scripts look for.
+    const std::string tail = TailOf(std::move(output));
+    co_return absl::AbortedError(absl::StrCat(kind, " \"", absl::StrJoin(hook.command, " "),
+                                              "\": ", container.Label(engine::kServiceLabel),
+                                              " hook exited with status ", exit_code.value_or(-1),
+                                              tail.empty() ? "" : ": ", tail));
   }
   co_return client::Done();
 }
@@ -60,7 +70,7 @@ client::Future<client::Done> RunPostStart(engine::Link& link, TaskTable& tasks,
   if (hooks.empty() || !task.desired || !task.observed.container) co_return client::Done();
   const std::string container = task.observed.container->id;
   tasks.SetActivity(allocation.id, "running the post_start hooks");
-  KEELSON_AWAIT_RESULT(ran, RunHooks(link, container, "post_start", hooks));
+  KEELSON_AWAIT_RESULT(ran, RunHooks(link, *task.observed.container, "post_start", hooks));
   if (ran.ok() || absl::IsUnavailable(ran.status())) co_return ran;
   // Noted before the stop, so that the exit is never reported as the container's own.
   task.observed.failure = Failure{.message = std::string(ran.status().message())};

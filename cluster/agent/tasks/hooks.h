@@ -11,9 +11,11 @@
 namespace keelson::agent {
 
 // Runs the hooks in order, and stops at the first that fails. The error has `kind`, the command and
-// the end of its output. `link` outlives the future.
-client::Future<client::Done> RunHooks(engine::Link& link, std::string container, std::string kind,
-                                      std::vector<model::Hook> hooks);
+// the end of its output. `printed` gets the end of the output of all hooks, unless it is null. It
+// and `link` outlive the future.
+client::Future<client::Done> RunHooks(engine::Link& link, engine::Container container,
+                                      std::string kind, std::vector<model::Hook> hooks,
+                                      std::string* printed = nullptr);
 
 // Runs the `post_start` hooks. If one fails, the start has failed: the container is stopped, and
 // later started again. REQUIRES: the task is acting, and the references outlive the future.

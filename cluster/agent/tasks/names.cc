@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/spec_hash.h"
 #include "cluster/model/volume.h"
 
 namespace keelson::agent {
@@ -43,6 +44,15 @@ engine::Labels LabelsOf(const model::Allocation& allocation) {
                            {engine::kProjectLabel, allocation.app().str()},
                            {engine::kServiceLabel, allocation.service()},
                            {engine::kNumberLabel, absl::StrCat(ContainerNumberOf(allocation))}};
+  labels[engine::kOneOffLabel] = allocation.is_job() ? "True" : "False";
+  labels[engine::kConfigHashLabel] = model::ConfigHash(
+      *allocation.spec, {.networks = allocation.networks, .volumes = allocation.volumes});
+  // As in Docker Compose, a job belongs to the service that it was made from, and is no replica.
+  if (allocation.is_job()) {
+    labels[engine::kServiceLabel] =
+        allocation.service().substr(0, allocation.service().rfind("-run-"));
+    labels.erase(engine::kNumberLabel);
+  }
   if (!allocation.spec->pre_stop.empty()) {
     labels[engine::kPreStopLabel] = model::EncodeText(allocation.spec->pre_stop);
   }

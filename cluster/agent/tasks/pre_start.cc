@@ -66,7 +66,7 @@ client::Future<Done> RunPreStartStep(const PreStart& run, size_t index) {
   KEELSON_AWAIT_VALUE(exit_code, AwaitStepExit(run, id));
   if (exit_code == 0) co_return Done();
   KEELSON_AWAIT_RESULT(output, run.link.Run(engine::ReadLastOutput(id)));
-  co_return HookFailure(absl::StrCat("pre_start step ", index + 1), exit_code, output.value_or(""));
+  co_return HookFailure(absl::StrCat("pre_start[", index, "]"), exit_code, output.value_or(""));
 }
 
 }  // namespace

@@ -23,6 +23,15 @@ std::vector<std::string> AnonymousVolumesOfJob(const engine::Container& containe
   return names;
 }
 
+// Only a user who has requested the stop waits for these results.
+void NoteStopHooks(const absl::Status& result, std::string printed, Task& task) {
+  task.observed.pre_stop_output.reset();
+  task.observed.pre_stop_failure.reset();
+  if (!task.desired || !task.desired->stopped) return;
+  if (!printed.empty()) task.observed.pre_stop_output = std::move(printed);
+  if (!result.ok()) task.observed.pre_stop_failure = std::string(result.message());
+}
+
 }  // namespace
 
 client::Future<Done> StopContainer(engine::Link& link, TaskTable& tasks, model::AllocationId id,
@@ -45,7 +54,10 @@ client::Future<Done> StopContainer(engine::Link& link, TaskTable& tasks, model::
       log.Warn("stopping a container that is not drained", drained.status(), fields);
   }
   if (container.run == engine::Container::Run::kRunning) {
-    KEELSON_AWAIT_RESULT(ran, RunHooks(link, container.id, "pre_stop", PreStopHooksOf(container)));
+    std::string printed;
+    KEELSON_AWAIT_RESULT(
+        ran, RunHooks(link, container, "pre_stop", PreStopHooksOf(container), &printed));
+    NoteStopHooks(ran.status(), std::move(printed), task);
     if (!ran.ok())
       log.Warn("stopping a container whose pre_stop hook failed", ran.status(), fields);
   }

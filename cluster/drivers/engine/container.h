@@ -29,6 +29,8 @@ inline constexpr char kPreStopLabel[] = "keelson.pre-stop";
 inline constexpr char kProjectLabel[] = "com.docker.compose.project";
 inline constexpr char kServiceLabel[] = "com.docker.compose.service";
 inline constexpr char kNumberLabel[] = "com.docker.compose.container-number";
+inline constexpr char kOneOffLabel[] = "com.docker.compose.oneoff";  // "True" for a job
+inline constexpr char kConfigHashLabel[] = "com.docker.compose.config-hash";
 
 using Labels = std::map<std::string, std::string>;
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/drivers/engine/container.h"
 #include "cluster/drivers/engine/frames.h"
+#include "cluster/model/ids.h"
 
 namespace keelson::engine {
 namespace {
@@ -127,8 +128,10 @@ Operation<std::vector<UsageCounters>> ListRunningTasks() {
     std::vector<UsageCounters> containers;
     for (const JsonValue& item : list.items) {
       const JsonValue& labels = Field(item, "Labels");
-      containers.push_back(
-          {item.TextOf("Id"), labels.TextOf(kProjectLabel), labels.TextOf(kServiceLabel)});
+      // A job counts under its own name, which only the slot has.
+      const auto slot = model::SlotId::Parse(labels.TextOf(kSlotLabel));
+      containers.push_back({item.TextOf("Id"), labels.TextOf(kProjectLabel),
+                            slot ? slot->service.name : labels.TextOf(kServiceLabel)});
     }
     return containers;
   });

@@ -30,7 +30,7 @@ class Checker {
     CheckDependencies(service);
     CheckMounts(service);
     CheckTest(service);
-    CheckContainerName(name, service);
+    CheckContainerName(service);
     const std::string problem = ResourceProblem(service);
     if (!problem.empty()) Wrong(service, problem);
   }
@@ -126,23 +126,17 @@ class Checker {
     }
   }
 
-  void CheckContainerName(const std::string& service_name, const Node& service) {
+  void CheckContainerName(const Node& service) {
     const std::string name = service.TextOf("container_name");
     if (name.empty()) return;
     const Node& node = At(service, "container_name");
     if (ReplicasOf(service) > 1) Wrong(node, "with a container_name there can be only one replica");
-    const auto [first, added] = containers_.emplace(name, service_name);
-    if (!added) {
-      Wrong(node, absl::StrCat("the container_name \"", name, "\" is that of services.",
-                               first->second, ", too"));
-    }
   }
 
   const Node& model_;
   const DisabledServices& disabled_;
   Findings* const findings_;
   std::string name_;
-  std::map<std::string, std::string> containers_;
 };
 
 // A config or a secret has one source.

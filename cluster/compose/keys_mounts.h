@@ -22,8 +22,9 @@ inline constexpr Key kTmpfsKeys[] = {{"size", kSize}, {"mode", kMode}};
 inline constexpr Key kImageMountKeys[] = {{"subpath"}};
 
 inline Verdict JudgeMountType(const Node& type) {
-  if (type.text == "volume" || type.text == "bind" || type.text == "tmpfs") return {};
-  return {Verdict::Fate::kRefused, "only volume, bind and tmpfs can be mounted"};
+  if (type.text == "volume" || type.text == "bind" || type.text == "tmpfs" || type.text == "image")
+    return {};
+  return {Verdict::Fate::kRefused, "only volume, bind, tmpfs and image can be mounted"};
 }
 
 inline constexpr Key kMountKeys[] = {
@@ -35,7 +36,7 @@ inline constexpr Key kMountKeys[] = {
     {"bind", kMap, kBindKeys},
     {"volume", kMap, kVolumeUseKeys},
     {"tmpfs", kMap, kTmpfsKeys},
-    Key{"image", kMap, kImageMountKeys}.Stored().NotApplied("images cannot be mounted"),
+    {"image", kMap, kImageMountKeys},
 };
 
 inline constexpr char kSetInDockerfile[] = "set it in the Dockerfile's `RUN --mount=type=secret`";

@@ -71,7 +71,7 @@ inline constexpr Key kNetworkUseKeys[] = {
     Key{"priority", kInteger}.Stored().NotApplied(kOneInterface),
     Key{"gw_priority", kInteger}.Stored().NotApplied(
         "it orders the lookup of names, but chooses no gateway"),
-    Key{"interface_name"}.NotApplied("the interface is always eth0"),
+    {"interface_name"},
     Key{"link_local_ips", kTexts}.NotApplied("containers get no such addresses"),
     Key{"driver_opts", kPairs}.NotApplied(kOwnNetwork),
 };

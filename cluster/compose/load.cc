@@ -168,7 +168,7 @@ class Loader {
     for (const auto& [name, profiles] : disabled) model->Find("services")->Remove(name);
     for (const std::string& name : options_.services) {
       if (model->Find("services")->Find(name) == nullptr) {
-        findings_.Wrong(absl::StrCat("there is no service \"", name, "\""));
+        findings_.Wrong(absl::StrCat("no such service: ", name));
       }
     }
     std::sort(project_.profiles.begin(), project_.profiles.end());

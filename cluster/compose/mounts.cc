@@ -100,6 +100,8 @@ absl::StatusOr<JsonValue> Mounts::Volume(const std::string& service, const JsonV
   const std::string type = volume.TextOf("type");
   if (type == "tmpfs") return LongTmpfs(volume);
   if (IsBeside(volume)) return Beside(service, volume);
+  if (type == "image" && volume.TextOf("source").empty())
+    return Wrong(absl::StrCat("the image at ", volume.TextOf("target"), " needs a `source`"));
   JsonValue mount = volume;
   if (type == "volume" && volume.Find("source") != nullptr) {
     const JsonValue& all = At(project_.model, "volumes");

@@ -209,6 +209,7 @@ class Packer {
     for (const std::string& link : written.TextsOf("links")) {
       const std::string alias = Behind(link);
       JsonValue* const target = services->Find(Before(link));
+      if (target != nullptr) JoinOverBridge(Before(link), services->Find(name), target);
       if (target == nullptr || alias == Before(link)) continue;
       const auto [first, added] = aliases_.emplace(alias, Before(link));
       if (services->Find(alias) != nullptr || first->second != Before(link)) {
@@ -219,6 +220,14 @@ class Packer {
       }
       AddAlias(alias, services->Find(name)->MembersOf("networks"), target);
     }
+  }
+
+  // Containers with `network_mode: bridge` have no names, so a link gives the two a network.
+  void JoinOverBridge(const std::string& linked, JsonValue* service, JsonValue* target) const {
+    if (service->TextOf("network_mode") != "bridge" || target->TextOf("network_mode") != "bridge")
+      return;
+    const std::string network = absl::StrCat(project_.name, "_link_", linked);
+    for (JsonValue* const one : {service, target}) Below(one, {"networks", network.c_str()});
   }
 
   static void AddAlias(const std::string& alias, const JsonValue::Members& networks,

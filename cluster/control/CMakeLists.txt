@@ -38,6 +38,7 @@ keelson_library(keelson_control
     data/project_data.cc
     data/undelivered_edits.cc
     data/volume_choice.cc
+    deploy/compose_rules.cc
     deploy/deploy.cc
     deploy/discovery_advice.cc
     deploy/forecast.cc
@@ -63,6 +64,7 @@ keelson_library(keelson_control
     images/image_survey.cc
     images/image_tags.cc
     images/images.cc
+    images/mounted_images.cc
     images/service_image.cc
     routes/certificates.cc
     routes/dns.cc
@@ -78,6 +80,7 @@ keelson_library(keelson_control
     volumes/volume_creation.cc
     volumes/volumes.cc
     waits/cluster_watch.cc
+    waits/container_waits.cc
     waits/failure_output.cc
     waits/reachability.cc
     waits/rollout_wait.cc

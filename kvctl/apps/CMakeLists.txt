@@ -7,6 +7,7 @@ keelson_library(kvctl_apps
     config_command.cc
     config_output.cc
     container_changes.cc
+    container_lines.cc
     container_lists.cc
     container_records.cc
     container_streams.cc
@@ -25,6 +26,7 @@ keelson_library(kvctl_apps
     git_commit.cc
     host_findings.cc
     image_commands.cc
+    image_mounts.cc
     ingress_commands.cc
     job_request.cc
     jobs_commands.cc

@@ -71,7 +71,7 @@ absl::StatusOr<std::string> HashesOf(const Invocation& invocation, compose::Proj
     if (service == application.services.end()) {
       return absl::InvalidArgumentError(absl::StrCat("there is no service \"", name, "\""));
     }
-    absl::StrAppend(&lines, name, " ", model::ContainerHash(*service->second, application), "\n");
+    absl::StrAppend(&lines, name, " ", model::ConfigHash(*service->second, application), "\n");
   }
   return lines;
 }

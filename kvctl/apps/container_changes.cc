@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "base/try.h"
 #include "cluster/control/apps/jobs.h"
+#include "kvctl/apps/container_lines.h"
 #include "kvctl/apps/edit_warning.h"
 #include "kvctl/apps/rollout_output.h"
 #include "kvctl/apps/target.h"
@@ -17,6 +18,7 @@ namespace keelson::kvctl {
 namespace {
 
 using control::Container;
+using LineChange = ContainerLines::Change;
 
 absl::StatusOr<Target> TargetOfArguments(const Session& session) {
   return FindTarget(session, session.invocation().arguments());
@@ -36,11 +38,18 @@ absl::StatusOr<int> StartSelection(Session& session, const control::ServiceSelec
 absl::StatusOr<int> SetPaused(Session& session, bool paused) {
   KEELSON_TRY_VALUE(target, TargetOfArguments(session));
   KEELSON_TRY_VALUE(containers, ContainersOf(session, target));
-  std::erase_if(containers, [paused](const Container& one) {
-    return one.allocation.is_job() || (one.unreachable.ok() && !one.IsActive()) ||
-           (paused && one.report.state == "paused");
+  const ContainerLines lines(session, target.app);
+  absl::Status repeated;
+  std::erase_if(containers, [&](const Container& one) {
+    if (one.allocation.is_job() || (one.unreachable.ok() && !one.IsActive())) return true;
+    if (!paused || one.report.state != "paused") return false;
+    repeated.Update(absl::FailedPreconditionError(absl::StrCat(one.name, " is already paused")));
+    return true;
   });
-  return CodeOf(control::SetContainersPaused(session.context(), containers, paused).Get().status());
+  KEELSON_TRY(control::SetContainersPaused(session.context(), containers, paused).Get().status());
+  if (!repeated.ok() && session.invocation().is_compose()) return control::Refused(repeated);
+  lines.Print(paused ? LineChange::kPause : LineChange::kUnpause, target.selection.services);
+  return kOk;
 }
 
 bool ConfirmRemoval(const Invocation& invocation, const std::vector<Container>& containers) {
@@ -76,16 +85,22 @@ absl::StatusOr<int> StartContainers(Session& session) {
   }
   control::ServiceNames& services = target.selection.services;
   services = control::WithDependencies(*target.deployed, services);
+  const ContainerLines lines(session, target.app);
   auto code = StartSelection(session, target.selection);
-  if (code.value_or(kFailed) == kOk) WarnOfUndeliveredEdits(session, target);
+  if (code.value_or(kFailed) != kOk) return code;
+  lines.Print(LineChange::kStart, services);
+  WarnOfUndeliveredEdits(session, target);
   return code;
 }
 
 absl::StatusOr<int> StopContainers(Session& session) {
   const auto target = TargetOfArguments(session);
   if (!target.ok() || !target->deployed) return CodeOf(target.status());
-  const auto stopped = Await(session, control::StopInOrder(session.context(), target->selection));
-  return CodeOf(stopped.ok() ? WarnOfUnconfirmedStops(session, *target) : stopped.status());
+  const ContainerLines lines(session, target->app);
+  KEELSON_TRY(Await(session, control::StopInOrder(session.context(), target->selection)).status());
+  lines.Print(LineChange::kStop, target->selection.services);
+  KEELSON_TRY(WarnOfUnconfirmedStops(session, *target));
+  return CodeOf(lines.CheckStopHooks(target->selection.services));
 }
 
 absl::StatusOr<int> RestartContainers(Session& session) {
@@ -96,20 +111,25 @@ absl::StatusOr<int> RestartContainers(Session& session) {
     services =
         control::WithDependents(*target->deployed, services, control::Dependents::kRestarting);
   }
+  const ContainerLines lines(session, target->app);
   const auto rollout =
       Await(session, control::RestartInOrder(session.context(), &target->selection));
   if (!rollout.ok() || !rollout->has_value()) return CodeOf(rollout.status());
   const ExitCode code = FollowStart(session, **rollout, services);
-  if (code == kOk) WarnOfUndeliveredEdits(session, *target);
-  return code;
+  if (code != kOk) return code;
+  lines.Print(LineChange::kRestart, services);
+  WarnOfUndeliveredEdits(session, *target);
+  return CodeOf(lines.CheckStopHooks(services));
 }
 
 absl::StatusOr<int> KillContainers(Session& session) {
   KEELSON_TRY_VALUE(target, TargetOfArguments(session));
   const std::string& signal = session.invocation().flags().String("signal");
+  const ContainerLines lines(session, target.app);
   const auto count =
       Await(session, control::KillServices(session.context(), target.selection, signal));
   if (count.ok() && *count == 0) session.invocation().err() << "No container to kill\n";
+  if (count.ok()) lines.Print(LineChange::kKill, target.selection.services);
   return CodeOf(count.status());
 }
 
@@ -120,8 +140,10 @@ absl::StatusOr<int> RemoveStoppedContainers(Session& session) {
   const Invocation& invocation = session.invocation();
   const control::Context& context = session.context();
   KEELSON_TRY_VALUE(target, TargetOfArguments(session));
+  const ContainerLines lines(session, target.app);
   if (invocation.flags().Bool("stop") && target.deployed) {
     KEELSON_TRY(Await(session, control::StopInOrder(context, target.selection)).status());
+    KEELSON_TRY(lines.CheckStopHooks(target.selection.services));
   }
   KEELSON_TRY_VALUE(containers, ContainersOf(session, target));
   KeepOnlyStopped(&containers);
@@ -137,8 +159,10 @@ absl::StatusOr<int> RemoveStoppedContainers(Session& session) {
   const auto volumes = invocation.flags().Bool("volumes") ? control::VolumesToRemove::kAnonymous
                                                           : control::VolumesToRemove::kNone;
   const control::Disposal disposal = DisposalOf(session.invocation());
-  return CodeOf(Await(session, control::RemoveContainers(context, selection, volumes, {}, disposal))
-                    .status());
+  KEELSON_TRY(Await(session, control::RemoveContainers(context, selection, volumes, {}, disposal))
+                  .status());
+  lines.Print(LineChange::kRemove, target.selection.services);
+  return kOk;
 }
 
 absl::StatusOr<int> WaitForContainers(Session& session) {

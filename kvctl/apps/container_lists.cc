@@ -2,6 +2,7 @@
 #include <regex.h>
 
 #include <ostream>
+#include <sstream>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -10,6 +11,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "base/try.h"
+#include "cluster/compose/files.h"
+#include "cluster/compose/text.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/volumes/volumes.h"
 #include "cluster/drivers/engine/image_name.h"
@@ -107,6 +110,22 @@ Record ImageRecord(const Container& container, bool for_table) {
        {"Created", JsonValue::Text(for_table ? age : created)}})};
 }
 
+// Returns `psFormat` of the configuration of Docker's command line, if kvctl can print it.
+std::string ConfiguredPsFormat(const Invocation& invocation, const std::vector<Record>& records) {
+  auto variables = invocation.environment().all_variables;
+  const std::string& own = variables["DOCKER_CONFIG"];
+  const std::string path = (own.empty() ? variables["HOME"] + "/.docker" : own) + "/config.json";
+  const auto text = compose::ReadText(*compose::DiskFiles(invocation.in()), path);
+  const auto config = ParseJson(text.value_or("{}"));
+  std::string format = config.ok() ? config->TextOf("psFormat") : "";
+  std::ostringstream trial;
+  const absl::Status usable = PrintRecords(records, ContainerLayout(), format, trial);
+  if (usable.ok()) return format;
+  invocation.err() << "Warning: `psFormat` of " << path << " is not used: " << usable.message()
+                   << "\n";
+  return "";
+}
+
 }  // namespace
 
 absl::StatusOr<int> ListContainers(Session& session) {
@@ -133,7 +152,9 @@ absl::StatusOr<int> ListContainers(Session& session) {
     PrintDistinct(lines, invocation.out());
     return session.ListingExitCode();
   }
-  KEELSON_TRY(PrintRecords(records, ContainerLayout(), FormatOf(invocation), invocation.out()));
+  std::string format = FormatOf(invocation);
+  if (format.empty()) format = ConfiguredPsFormat(invocation, records);
+  KEELSON_TRY(PrintRecords(records, ContainerLayout(), format, invocation.out()));
   return session.ListingExitCode();
 }
 

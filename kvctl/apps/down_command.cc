@@ -12,6 +12,7 @@
 #include "cluster/control/images/image_pinning.h"
 #include "cluster/drivers/engine/tool.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/container_lines.h"
 #include "kvctl/apps/former_name.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/rollout_output.h"
@@ -190,8 +191,23 @@ absl::StatusOr<int> RemoveTarget(Session& session, const Target& target) {
     if (stays) return RemoveServices(session, target, containers);
   }
   if (!target.named.empty()) return RemoveServices(session, target, containers);
-  KEELSON_TRY(Await(session, control::StopInOrder(session.context(), target.selection)).status());
+  if (!invocation.is_compose()) {
+    KEELSON_TRY(Await(session, control::StopInOrder(session.context(), target.selection)).status());
+  }
   return RemoveApplication(session, target, volumes);
+}
+
+// As in Docker Compose, a `pre_stop` hook that fails leaves the containers for the user to inspect.
+absl::StatusOr<int> RemoveAsCompose(Session& session, const Target& target) {
+  const ContainerLines lines(session, target.app);
+  const control::ServiceNames& services = target.selection.services;
+  if (target.deployed) {
+    KEELSON_TRY(Await(session, control::StopInOrder(session.context(), target.selection)).status());
+    KEELSON_TRY(lines.CheckStopHooks(services));
+  }
+  auto code = RemoveTarget(session, target);
+  if (code.ok()) lines.Print(ContainerLines::Change::kRemove, services);
+  return code;
 }
 
 // The store's refusal names no key.
@@ -224,7 +240,8 @@ absl::StatusOr<int> Down(Session& session) {
   if (target->deployed && !target->named.empty()) {
     services = control::WithDependents(*target->deployed, services, control::Dependents::kAll);
   }
-  auto code = RemoveTarget(session, *target);
+  auto code =
+      invocation.is_compose() ? RemoveAsCompose(session, *target) : RemoveTarget(session, *target);
   if (!code.ok()) return NameDeniedApplication(invocation, code.status());
   if (*code != 0 || !invocation.flags().Given("rmi")) return code;
   return CodeOf(RemoveImagesOf(session, *target));

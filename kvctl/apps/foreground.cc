@@ -4,9 +4,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/try.h"
 #include "cluster/control/containers/attachment.h"
 #include "cluster/control/deploy/service_selection.h"
+#include "kvctl/apps/container_lines.h"
 #include "kvctl/apps/log_output.h"
 #include "kvctl/apps/remote_terminal.h"
 #include "kvctl/apps/target.h"
@@ -62,15 +65,44 @@ absl::StatusOr<AttachmentOptions> AttachmentOf(const Invocation& invocation,
   return options;
 }
 
+void PrintAttaching(const Invocation& invocation, const ServiceNames& logged,
+                    const control::DeployRequest& request) {
+  std::vector<std::string> names;
+  for (const auto& [service, spec] : request.package.application.services) {
+    if (!logged.contains(service)) continue;
+    const int64_t replicas =
+        request.scale.contains(service) ? request.scale.at(service) : ReplicasOf(*spec);
+    for (int64_t number = 1; number <= replicas; ++number)
+      names.push_back(absl::StrCat(service, "-", number));
+  }
+  if (invocation.is_compose() && !names.empty())
+    invocation.out() << "Attaching to " << absl::StrJoin(names, ", ") << std::endl;
+}
+
+void PrintOutputOfStopHooks(const Invocation& invocation,
+                            const std::vector<control::Container>& stopped) {
+  for (const control::Container& one : stopped) {
+    const std::string output = one.status.pre_stop_output.value_or("");
+    for (const absl::string_view line : absl::StrSplit(output, '\n', absl::SkipEmpty()))
+      invocation.out() << one.service << "-" << one.task.slot.number << " -> " << line << "\n";
+  }
+  invocation.out().flush();
+}
+
 // A second Ctrl-C kills the containers.
 absl::Status StopAndDrain(Session& session, const control::ServiceSelection& selection,
                           control::Attachment& attachment) {
+  const ContainerLines lines(session, selection.app);
   absl::Status stopped =
       Await(session, control::StopInOrder(session.context(), selection)).status();
   if (stopped == Interrupted()) {
     stopped = control::KillServices(session.context(), selection, "SIGKILL").Get().status();
   }
-  return stopped.ok() ? attachment.Drain().Get().status() : stopped;
+  KEELSON_TRY(stopped);
+  KEELSON_TRY(attachment.Drain().Get().status());
+  PrintOutputOfStopHooks(session.invocation(), lines.WithStopHooks(selection.services));
+  lines.Print(ContainerLines::Change::kStop, selection.services);
+  return lines.CheckStopHooks(selection.services);
 }
 
 absl::StatusOr<int> FollowAndStop(Session& session, const control::Rollout& rollout,
@@ -102,7 +134,7 @@ bool AbortsOnExit(const ParsedFlags& flags) {
 }
 
 absl::Status RunInForeground(Session& session, const compose::Project& project,
-                             control::DeployRequest request) {
+                             const control::DeployRequest& request) {
   const Invocation& invocation = session.invocation();
   KEELSON_TRY_VALUE(options, AttachmentOf(invocation, project, request));
   KEELSON_TRY_VALUE(timeout, StopTimeoutOf(invocation.flags()));
@@ -120,9 +152,11 @@ absl::Status RunInForeground(Session& session, const compose::Project& project,
     invocation.out() << printer.NameOf(container.task) << " exited with code "
                      << container.status.exit_code << std::endl;
   };
+  const ServiceNames logged = options.logged;
   control::Attachment attachment(session.context(), std::move(options));
   KEELSON_TRY(attachment.SkipEarlierOutput().Get().status());
-  KEELSON_TRY_VALUE(rollout, control::Deploy(session.context(), std::move(request)).Get());
+  KEELSON_TRY_VALUE(rollout, control::Deploy(session.context(), request).Get());
+  PrintAttaching(invocation, logged, request);
   EndProcess(invocation, Conclude(session, FollowAndStop(session, rollout, selection, attachment)));
 }
 

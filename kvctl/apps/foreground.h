@@ -12,6 +12,6 @@ bool AbortsOnExit(const ParsedFlags& flags);
 // Returns only errors that occur before the deployment. Afterwards it ends the process, because the
 // streams from the agents cannot be cancelled.
 absl::Status RunInForeground(Session& session, const compose::Project& project,
-                             control::DeployRequest request);
+                             const control::DeployRequest& request);
 
 }  // namespace keelson::kvctl

@@ -12,6 +12,7 @@
 #include "cluster/compose/text.h"
 #include "cluster/compose/words.h"
 #include "cluster/control/apps/job_preparation.h"
+#include "kvctl/apps/image_mounts.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/remote_terminal.h"
 #include "kvctl/apps/second_writers.h"
@@ -72,11 +73,6 @@ absl::StatusOr<control::JobRequest> JobRequestOf(const Invocation& invocation,
       .keep = invocation.is_compose() && !flags.Bool("rm")};
   if (!flags.Bool("detach"))
     request.mode = WantsTerminal(invocation) ? Mode::kTerminal : Mode::kAttached;
-  if (invocation.is_compose() && flags.Bool("detach") && flags.Bool("rm")) {
-    return absl::InvalidArgumentError(
-        "--rm: a detached job keeps its container, with its log and exit code; omit --rm, and "
-        "remove the container later with `rm -f SERVICE` or `down`");
-  }
   if (flags.Bool("service-ports") && flags.Given("publish")) {
     return absl::InvalidArgumentError("--service-ports cannot be combined with --publish");
   }
@@ -114,6 +110,7 @@ absl::StatusOr<model::ApplicationSpec> PrepareFromProject(const Session& session
   KEELSON_TRY(OverrideService(flags, service, &project));
   auto package = PackProject(invocation, project);
   if (!package.ok()) return absl::InvalidArgumentError(package.status().message());
+  KEELSON_TRY(CheckImageMounts(session, package->application));
   control::ServiceNames started = {service};
   if (!flags.Bool("no-deps"))
     started = control::SelectedServices(package->application, {service}, {});

@@ -26,8 +26,8 @@ std::optional<absl::StatusOr<T>> WaitWithTimeout(Session& session, client::Futur
   cancel_timer();
   if (!result || !absl::IsCancelled(result->status())) return result;
   return control::Refused(absl::FailedPreconditionError(
-      absl::StrCat("the services are not ready after ", seconds,
-                   " s; the change continues, and `kvctl ps` shows its progress")));
+      absl::StrCat("application not healthy after ", absl::FormatDuration(absl::Seconds(seconds)),
+                   "; the change continues, and `kvctl ps` shows its progress")));
 }
 
 ExitCode ReportRollout(std::ostream& err, const control::Rollout& rollout,

@@ -86,6 +86,9 @@ absl::StatusOr<int> RunJob(Session& session) {
   }
   if (invocation.is_compose()) {
     KEELSON_TRY(AwaitJobStart(session, request, job).status());
+    if (!request.keep) {
+      KEELSON_TRY(control::RemoveJobAtItsExit(session.context(), job.id).Get().status());
+    }
   }
   const std::string& name = job.id.name;
   invocation.out() << name << "\n";

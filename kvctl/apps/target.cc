@@ -7,9 +7,11 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
 #include "base/try.h"
+#include "cluster/control/apps/jobs.h"
 #include "cluster/control/apps/known_services.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/service_selection.h"
+#include "cluster/model/job_records.h"
 #include "kvctl/apps/project_flags.h"
 
 namespace keelson::kvctl {
@@ -55,6 +57,35 @@ control::ServiceNames DefaultServices(const Invocation& invocation, const Target
   for (const auto& [name, service] : target.project->model.MembersOf("services"))
     names.insert(name);
   return names;
+}
+
+// To Docker Compose, a container of `run` is an orphan once it has exited.
+absl::Status HandleEndedJobs(const Session& session, const compose::Project& project) {
+  const Invocation& invocation = session.invocation();
+  const model::AppId app(project.name);
+  KEELSON_TRY_VALUE(view, control::ReadAppView(session.context(), app).Get());
+  control::ServiceNames jobs;
+  std::vector<std::string> names;
+  for (const control::Container& one : control::ContainersIn(view, app)) {
+    if (!one.allocation.is_job() || !control::HasExited(one.status) ||
+        one.allocation.spec->labels.contains(model::kScheduleLabel))
+      continue;
+    jobs.insert(one.allocation.service());
+    names.push_back(one.name);
+  }
+  if (jobs.empty()) return absl::OkStatus();
+  if (!RemovesOrphans(invocation, project) || invocation.flags().IsOn("dry-run")) {
+    if (IsVariableOn(project, "COMPOSE_IGNORE_ORPHANS")) return absl::OkStatus();
+    invocation.err() << "Warning: " << app.str()
+                     << " has orphan containers of `run`: " << absl::StrJoin(names, ", ")
+                     << "; --remove-orphans removes them\n";
+    return absl::OkStatus();
+  }
+  for (const std::string& job : jobs) {
+    const absl::Status removed = control::RemoveJob(session.context(), {app, job}).Get().status();
+    if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
+  }
+  return control::WaitUntilRemoved(session.context(), app, jobs).Get().status();
 }
 
 }  // namespace
@@ -125,6 +156,7 @@ absl::StatusOr<control::ServiceNames> OrphansToRemove(const Session& session,
   const model::AppId app(project.name);
   KEELSON_TRY_VALUE(stored, control::ReadApplication(session.context(), app).Get());
   if (stored.DesiredRelease() == nullptr) return control::ServiceNames();
+  if (invocation.is_compose()) KEELSON_TRY(HandleEndedJobs(session, project));
   control::ServiceNames orphans = OrphansOf(project, stored.DesiredRelease()->application);
   if (RemovesOrphans(invocation, project)) return orphans;
   if (!orphans.empty() && !IsVariableOn(project, "COMPOSE_IGNORE_ORPHANS")) {

@@ -45,7 +45,8 @@ model::VolumeSpecs VolumesOfFile(const compose::Project& project);
 // Whether --remove-orphans, or else COMPOSE_REMOVE_ORPHANS, asks for their removal.
 bool RemovesOrphans(const Invocation& invocation, const compose::Project& project);
 
-// Returns the orphans that a deployment of `project` is to remove, and warns of the others.
+// Returns the orphans that a deployment of `project` is to remove, and warns of the others. For
+// `kvctl compose`, it also removes the jobs that have ended, or warns of them.
 absl::StatusOr<control::ServiceNames> OrphansToRemove(const Session& session,
                                                       const compose::Project& project);
 

@@ -3,10 +3,13 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_join.h"
 #include "base/try.h"
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/images/images.h"
+#include "cluster/control/waits/container_waits.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/container_lines.h"
 #include "kvctl/apps/foreground.h"
 #include "kvctl/apps/former_name.h"
 #include "kvctl/apps/log_output.h"
@@ -89,7 +92,7 @@ absl::Status RenewAnonymousVolumes(Session& session, control::DeployRequest requ
   const model::ApplicationSpec& application = request.package.application;
   const control::ServiceSelection selection{application.name,
                                             control::NamedOrAll(application, request.services)};
-  request.start = false;
+  request.start = request.create = false;
   KEELSON_TRY(control::Deploy(session.context(), std::move(request)).Get().status());
   return Await(session, control::RemoveContainers(session.context(), selection,
                                                   control::VolumesToRemove::kAnonymous, {},
@@ -104,7 +107,15 @@ absl::Status PrepareDeployment(Session& session, const control::DeployRequest& r
     const model::AppId& app = request.package.application.name;
     KEELSON_TRY(Await(session, control::PrepareRerun(session.context(), app)).status());
   }
-  const bool renews = session.invocation().flags().IsOn("renew-anon-volumes");
+  const Invocation& invocation = session.invocation();
+  if (invocation.is_compose() && invocation.flags().IsOn("yes") && !request.scope.keep_deployed) {
+    const model::ApplicationSpec& application = request.package.application;
+    auto selected = control::SelectedServices(application, request.services, request.scope);
+    KEELSON_TRY(Await(session, control::RemoveRedefinedVolumes(session.context(), application,
+                                                               std::move(selected)))
+                    .status());
+  }
+  const bool renews = invocation.flags().IsOn("renew-anon-volumes");
   return renews ? RenewAnonymousVolumes(session, request) : absl::OkStatus();
 }
 
@@ -122,22 +133,72 @@ absl::StatusOr<int> FollowOwnUp(Session& session, const control::Rollout& rollou
   return ShowLogs(session, app, {}, {.follow = true}, LogStyleOf(invocation));
 }
 
+absl::StatusOr<int> FollowCreation(Session& session, const control::Rollout& rollout,
+                                   const control::ServiceNames& services) {
+  std::ostream& err = session.invocation().err();
+  KEELSON_TRY_VALUE(
+      later, Await(session, control::WaitUntilCreated(session.context(), rollout, services)));
+  if (!later.empty())
+    err << "Containers of " << absl::StrJoin(later, ", ") << " are created only at their start\n";
+  err << rollout.app.str() << ": release " << rollout.release
+      << " is stored; `start` starts its services\n";
+  return kOk;
+}
+
+// Like Docker Compose, it counts a `service_healthy` without a health check as not met.
+void WarnOfOptionalDependencies(const Session& session, const model::ApplicationSpec& application,
+                                const control::ServiceNames& services) {
+  using Until = model::Dependency::Condition;
+  for (const std::string& service : services) {
+    for (const auto& [name, dependency] : application.services.at(service)->depends_on) {
+      if (dependency.required) continue;
+      const auto containers =
+          control::ListContainers(session.context(), application.name, {name}).Get();
+      for (const control::Container& one : containers.value_or(std::vector<control::Container>())) {
+        const bool fails = one.status.failing() || one.status.phase == model::Phase::kFailed;
+        const bool lacks_check = dependency.condition == Until::kHealthy && one.status.running &&
+                                 !one.allocation.spec->healthcheck && one.report.health.empty();
+        if (one.allocation.is_job() || (!fails && !lacks_check)) continue;
+        session.invocation().err()
+            << "Warning: " << service << ": optional dependency \"" << name
+            << "\" failed to start: container " << one.name
+            << (fails ? ": " + one.status.message : " has no healthcheck for `service_healthy`")
+            << "\n";
+      }
+    }
+  }
+}
+
+absl::StatusOr<int> FollowUp(Session& session, const control::Rollout& rollout,
+                             const control::ServiceNames& services, bool starts) {
+  if (!starts) return FollowCreation(session, rollout, services);
+  if (!session.invocation().is_compose()) return FollowOwnUp(session, rollout);
+  if (session.invocation().flags().IsOn("wait")) return FollowDeployment(session, rollout);
+  return FollowStart(session, rollout, services);
+}
+
 absl::StatusOr<int> DeployInBackground(Session& session, control::DeployRequest request) {
   const Invocation& invocation = session.invocation();
   if (invocation.flags().IsOn("dry-run")) return ShowDryRun(session, std::move(request));
+  const model::ApplicationSpec application = request.package.application;
+  const ContainerLines lines(session, application.name);
   KEELSON_TRY(PrepareDeployment(session, request, invocation.is_compose()));
   const control::ServiceNames services =
-      control::SelectedServices(request.package.application, request.services, request.scope);
+      control::SelectedServices(application, request.services, request.scope);
+  control::ServiceNames changed = request.scope.removed;
+  changed.insert(services.begin(), services.end());
   const bool starts = request.start;
+  request.create = !starts;
   KEELSON_TRY_VALUE(rollout, control::Deploy(session.context(), std::move(request)).Get());
-  if (!starts) {
-    invocation.err() << rollout.app.str() << ": release " << rollout.release
-                     << " is stored; `start` starts its services\n";
-    return kOk;
-  }
-  if (!invocation.is_compose()) return FollowOwnUp(session, rollout);
-  if (invocation.flags().IsOn("wait")) return FollowDeployment(session, rollout);
-  return FollowStart(session, rollout, services);
+  KEELSON_TRY_VALUE(code, FollowUp(session, rollout, services, starts));
+  if (code != kOk || !invocation.is_compose()) return code;
+  // The next command of a script must not meet the containers that have been replaced.
+  KEELSON_TRY(
+      Await(session, control::WaitForReplacedContainers(session.context(), rollout.app, changed))
+          .status());
+  lines.Print(ContainerLines::Change::kStart, changed);
+  if (starts) WarnOfOptionalDependencies(session, application, services);
+  return kOk;
 }
 
 // A rename of the directory also renames an application that is named after it. While any other
@@ -198,7 +259,7 @@ absl::StatusOr<int> Up(Session& session) {
   // A rollback would replace the container whose exit code is wanted by an earlier one.
   deploy.roll_back = false;
   KEELSON_TRY(PrepareDeployment(session, deploy, /*reruns=*/true));
-  return RunInForeground(session, request.project, std::move(deploy));
+  return RunInForeground(session, request.project, deploy);
 }
 
 absl::StatusOr<int> Create(Session& session) {

@@ -8,6 +8,7 @@
 #include "cluster/compose/hard_links.h"
 #include "kvctl/apps/foreground.h"
 #include "kvctl/apps/git_commit.h"
+#include "kvctl/apps/image_mounts.h"
 #include "kvctl/apps/mirror_output.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/scales.h"
@@ -119,6 +120,7 @@ absl::StatusOr<UpRequest> UpRequestOf(const Session& session,
   if (!package.ok()) return absl::InvalidArgumentError(package.status().message());
   for (const std::string& warning : compose::HardLinkWarnings(package->mounts))
     invocation.err() << warning << "\n";
+  KEELSON_TRY(CheckImageMounts(session, package->application));
   ApplyCopiesFlag(flags, &*package);
   KEELSON_TRY_VALUE(scale, ParseScales(scales));
   for (const auto& [name, replicas] : scale) {

@@ -11,7 +11,9 @@ FlagSpec WaitTimeout() {
 }
 
 FlagSpec RemoveOrphans() {
-  return Switch("remove-orphans", "also remove the services that the compose file no longer has");
+  return Switch(
+      "remove-orphans",
+      "also remove the services that the compose file no longer has, and jobs that have ended");
 }
 
 FlagSpec Pull() {
@@ -20,15 +22,19 @@ FlagSpec Pull() {
 }
 
 std::vector<FlagSpec> CreateFlags() {
-  return {Switch("build", "rebuild the images of services with a `build`"),
-          Switch("no-build", "build no image, even if no host has it"),
-          Pull(),
-          Switch("quiet-pull", "omit the progress of transfers"),
-          Switch("force-recreate", "replace the containers even if nothing has changed"),
-          Switch("no-recreate", "leave the services that are already deployed as they are"),
-          RemoveOrphans(),
-          Values("scale", "SERVICE=NUMBER", "number of replicas; overrides the compose file"),
-          Alias(Switch("yes,y", "ask no questions, which is always so"), "y")};
+  return {
+      Switch("build", "rebuild the images of services with a `build`"),
+      Switch("no-build", "build no image, even if no host has it"),
+      Pull(),
+      Switch("quiet-pull", "omit the progress of transfers"),
+      Switch("force-recreate", "replace the containers even if nothing has changed"),
+      Switch("no-recreate", "leave the services that are already deployed as they are"),
+      RemoveOrphans(),
+      Values("scale", "SERVICE=NUMBER", "number of replicas; overrides the compose file"),
+      Alias(
+          Switch("yes,y",
+                 "move each volume whose definition has changed to the trash, and create it again"),
+          "y")};
 }
 
 std::vector<FlagSpec> UpFlags() {
@@ -49,7 +55,7 @@ std::vector<FlagSpec> UpFlags() {
       Number("timeout,t", "SECONDS", "grace period of the stop that ends a run in the foreground"),
       Switch("no-deps", "do not change or start dependencies"),
       Switch("always-recreate-deps", "also replace the containers of dependencies"),
-      Switch("no-start", "deploy the services in the stopped state"),
+      Switch("no-start", "create the containers, and do not start them"),
       Switch("renew-anon-volumes,V", "replace the containers, and delete their anonymous volumes"),
       Switch("quiet-build", "omit the output of builds"),
       Refuse(Switch("menu", "there is no interactive menu; omit the flag")),
@@ -61,7 +67,7 @@ std::vector<FlagSpec> UpFlags() {
 std::vector<FlagSpec> RunFlags() {
   return {
       Switch("detach,d", "print the name of the job, and do not wait for its end"),
-      Switch("rm", "remove the container when it exits; not with --detach"),
+      Switch("rm", "remove the container when it exits"),
       Switch("no-deps", "do not start dependencies"),
       Value("name", "NAME", "name of the container"),
       Value("entrypoint", "COMMAND", "overrides the entrypoint of the image"),
@@ -98,7 +104,8 @@ std::vector<ComposeVerb> StartingVerbs() {
           {.name = "create",
            .arguments = "[SERVICE...]",
            .summary = "Deploy services without starting them",
-           .note = "The hosts get the images now, and create the containers at the first start.",
+           .note = "A container that needs another one, a lock or a template is created at its "
+                   "first start.",
            .flags = CreateFlags(),
            .dry_run = ComposeVerb::DryRun::kPlan},
           {.name = "run",

@@ -11,6 +11,7 @@
 #include "cluster/control/data/data_delivery.h"
 #include "cluster/control/deploy/shipped_files.h"
 #include "cluster/control/images/image_tags.h"
+#include "cluster/control/images/mounted_images.h"
 #include "cluster/schedule/eligible.h"
 
 namespace keelson::control {
@@ -110,6 +111,7 @@ Future<model::ApplicationSpec> PrepareJob(const Context& context, JobPreparation
     co_return valid;
   const PinRequest pin{.options = preparation.images, .services = {service}};
   KEELSON_AWAIT_OK(PinImages(context, view, pin, &package));
+  KEELSON_AWAIT_OK(PinMountedImages(context, view, pin, &package));
   KEELSON_AWAIT_OK(TagImageOfJob(context, view, application, service));
   const DataOptions options{.keeps_other_services = true, .only_services = {service}};
   KEELSON_AWAIT_VALUE(data, ResolveProjectData(context, view, options, &package));

@@ -26,6 +26,8 @@ model::ServiceSpec SpecOfJob(const model::ServiceSpec& service, const JobRequest
   if (request.publish_ports) spec.ports = service.ports;
   // A port of the whole cluster belongs to a release.
   for (model::PortSpec& port : spec.ports) port.mode = model::PortMode::kHost;
+  for (auto& [name, attachment] : spec.networks)
+    attachment.interface_name = service.networks.at(name).interface_name;
   if (!request.use_aliases) return spec;
   for (auto& [name, attachment] : spec.networks) {
     attachment.aliases = service.networks.at(name).aliases;
@@ -177,6 +179,19 @@ Future<TaskLocation> WaitForJobStart(const Context& context, StartedJob job) {
   ClusterWatch watch(context, job.id.app);
   KEELSON_AWAIT_OK(watch.WaitFor(started, {.may_begin_without_quorum = true}));
   co_return location.value();
+}
+
+Future<Done> RemoveJobAtItsExit(const Context& context, ServiceId job) {
+  KEELSON_AWAIT_VALUE(view, ReadAppView(context, job.app));
+  const auto app = view.apps().find(job.app);
+  if (app == view.apps().end() || !app->second.jobs.contains(job.name)) co_return Done();
+  model::Job record = app->second.jobs.at(job.name);
+  record.auto_remove = true;
+  const std::string key = model::JobKey(job);
+  client::Txn txn;
+  txn.If(client::Compare::Version(key).Equals(1)).Then(client::Op::Put(key, model::ToJson(record)));
+  KEELSON_AWAIT_OK(context.client.kv().CommitAsync(txn));
+  co_return Done();
 }
 
 Future<Done> EndAttachedJob(const Context& context, StartedJob job) {

@@ -58,6 +58,10 @@ Future<StartedJob> StartJob(const Context& context, JobRequest request);
 // Future::Cancel ends the wait with Cancelled.
 Future<TaskLocation> WaitForJobStart(const Context& context, StartedJob job);
 
+// Lets the scheduler remove a detached job when its container has exited. It is a step of its own,
+// so that WaitForJobStart cannot miss a short run. A job that is already gone is no error.
+Future<Done> RemoveJobAtItsExit(const Context& context, ServiceId job);
+
 // Removes a job at once, instead of when its lease expires. REQUIRES: `job` has a lease.
 Future<Done> EndAttachedJob(const Context& context, StartedJob job);
 

@@ -11,6 +11,7 @@
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/volumes/volumes.h"
 #include "cluster/model/spec_hash.h"
+#include "cluster/model/volume_options.h"
 
 namespace keelson::control {
 namespace {
@@ -61,6 +62,11 @@ bool AwaitsReplacement(const Container& container, const model::ApplicationSpec&
   const std::optional<std::string>& hash = container.allocation.container_hash;
   const model::ServiceSpec& spec = *application.services.at(container.service);
   return container.has_successor || (hash && !hash->starts_with(ContainerHash(spec, application)));
+}
+
+bool IsRedefined(const model::VolumeSpec& before, const model::VolumeSpec& now) {
+  return !before.external && !now.external &&
+         (before.labels != now.labels || OptionsDigestOf(before) != OptionsDigestOf(now));
 }
 
 std::vector<VolumeCopy> VolumesOfServices(const model::ClusterView& view,
@@ -127,6 +133,9 @@ void SetStopped(const model::ApplicationSpec& application, const ServiceNames& s
   }
   desired->stopped = !names.empty() && names.size() == application.services.size();
   desired->stopped_services = std::move(names);
+  std::erase_if(desired->created, [&](const auto& entry) {
+    return services.contains(entry.first) || !application.services.contains(entry.first);
+  });
 }
 
 Future<Done> StopInOrder(const Context& context, ServiceSelection selection) {
@@ -236,6 +245,31 @@ Future<Done> RemoveContainers(const Context& context, ServiceSelection selection
   std::vector<VolumeCopy> copies = VolumesOfServices(view, selection, volumes);
   std::erase_if(copies, [&](const VolumeCopy& copy) { return kept_volumes.contains(copy.name); });
   if (!copies.empty()) KEELSON_AWAIT_OK(RemoveVolumeCopies(context, std::move(copies), disposal));
+  co_return Done();
+}
+
+Future<Done> RemoveRedefinedVolumes(const Context& context, model::ApplicationSpec application,
+                                    ServiceNames selected, Disposal disposal) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, application.name));
+  const model::Release* const release = DesiredRelease(view, application.name);
+  if (release == nullptr) co_return Done();
+  const model::VolumeSpecs& deployed = release->application.volumes;
+  const auto is_selected = [&](const ServiceId& user) {
+    return user.app == application.name && selected.contains(user.name);
+  };
+  ServiceSelection users{.app = application.name};
+  std::vector<VolumeCopy> copies;
+  for (VolumeCopy& copy : VolumesOwnedBy(view, application.name, release->application)) {
+    if (!deployed.contains(copy.name) || !application.volumes.contains(copy.name) ||
+        !IsRedefined(deployed.at(copy.name), application.volumes.at(copy.name)) ||
+        !absl::c_all_of(copy.users, is_selected))
+      continue;
+    for (const ServiceId& user : copy.users) users.services.insert(user.name);
+    copies.push_back(std::move(copy));
+  }
+  if (copies.empty()) co_return Done();
+  KEELSON_AWAIT_OK(RemoveContainers(context, users, VolumesToRemove::kNone));
+  KEELSON_AWAIT_OK(RemoveVolumeCopies(context, std::move(copies), disposal));
   co_return Done();
 }
 

@@ -48,6 +48,11 @@ Future<Done> RemoveContainers(const Context& context, ServiceSelection selection
                               VolumesToRemove volumes, std::set<std::string> kept_volumes = {},
                               Disposal disposal = Disposal::kTrash);
 
+// Removes each volume whose labels, driver or options in `application` differ from the deployed
+// ones, with the containers that mount it. A volume stays if a service outside `selected` uses it.
+Future<Done> RemoveRedefinedVolumes(const Context& context, model::ApplicationSpec application,
+                                    ServiceNames selected, Disposal disposal = Disposal::kTrash);
+
 // Stops or starts `services` of `application`, and leaves its other services as they are.
 void SetStopped(const model::ApplicationSpec& application, const ServiceNames& services,
                 bool stopped, model::DesiredState* desired);

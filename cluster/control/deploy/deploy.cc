@@ -11,12 +11,14 @@
 #include "cluster/control/apps/service_changes.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/data/data_delivery.h"
+#include "cluster/control/deploy/compose_rules.h"
 #include "cluster/control/deploy/forecast.h"
 #include "cluster/control/deploy/pending_fixes.h"
 #include "cluster/control/deploy/placement_advice.h"
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/deploy/shipped_files.h"
 #include "cluster/control/deploy_view.h"
+#include "cluster/control/images/mounted_images.h"
 #include "cluster/control/routes/proxies.h"
 #include "cluster/control/routes/registry.h"
 #include "cluster/control/routes/routes.h"
@@ -104,6 +106,7 @@ absl::Status SelectAndCheck(const Context& context, ResolvedDeployment* resolved
   KEELSON_TRY(ApplySwarmMeaning(context, request.swarm, resolved->current.get(), resolved->selected,
                                 &spec));
   spec = SelectServices(spec, request.services, resolved->current.get(), request.scope);
+  KEELSON_TRY(CheckComposeRules(spec, resolved->selected, resolved->current.get()));
   KEELSON_TRY(ResolveRoutes(resolved->view, &spec));
   KEELSON_TRY(CheckNewVolumes(resolved->view, request));
   return CheckRelease(resolved->view, spec, request.scale);
@@ -162,6 +165,7 @@ Future<DeliveredRelease> DeliverRelease(const Context& context, const ResolvedDe
   model::ApplicationSpec& spec = package.application;
   const PinRequest pin{.options = request.images, .delivery = images};
   KEELSON_AWAIT_OK(PinImages(context, view, pin, &package));
+  KEELSON_AWAIT_OK(PinMountedImages(context, view, pin, &package));
   const auto pending = ApplyFixes(view, resolved.recreated, &spec);
   if (!pending.ok()) co_return pending.status();
   ReportHeldEdits(context, resolved.selected, *pending);
@@ -197,6 +201,10 @@ Future<Rollout> CommitRelease(const Context& context, const ResolvedDeployment& 
     SetRunState(request, spec, resolved.selected, delivered.recreated, before.DesiredRelease(),
                 &desired);
     for (const std::string& service : delivered.recreated) ++desired.renewed[service];
+    for (const std::string& service : resolved.selected) {
+      if (!request.create || !desired.IsStopped(service)) continue;
+      desired.created[service] = desired.renewed.contains(service) ? desired.renewed[service] : 0;
+    }
     desired.new_volumes = request.new_volumes;
     desired.new_volumes_at = request.new_volumes.empty() ? 0 : context.now();
     desired.copies = request.package.copies;

@@ -31,7 +31,8 @@ struct DeployRequest {
   ImageOptions images = {};
   ComposePolicy compose_containers = ComposePolicy::kRefuse;
   DeployScope scope = {};
-  bool start = true;  // if false, the services that are new or change end up stopped
+  bool start = true;    // if false, the services that are new or change end up stopped
+  bool create = false;  // the selected services that end up stopped get containers nevertheless
   bool roll_back = true;
   std::optional<std::string> commit = {};  // as in model::Release
   // The result of ReadForDeployment, if the caller has just read it.

@@ -40,6 +40,16 @@ struct LaterFix {
 };
 
 constexpr LaterFix kLaterFixes[] = {
+    {"`interface_name` takes effect",
+     [](const ServiceSpec& stored, ServiceSpec* spec) {
+       const auto is_named = [](const auto& one) { return !one.second.interface_name.empty(); };
+       if (absl::c_any_of(stored.networks, is_named)) return;
+       for (auto& [name, attachment] : spec->networks) attachment.interface_name.clear();
+     }},
+    {"`links` work with `network_mode: bridge`",
+     [](const ServiceSpec& stored, ServiceSpec* spec) {
+       if (spec->network_mode.name == "bridge" && stored.networks.empty()) spec->networks.clear();
+     }},
     {"a variable without a value removes that of the image",
      [](const ServiceSpec& stored, ServiceSpec* spec) {
        if (stored.process.unset_environment.empty()) spec->process.unset_environment.clear();
@@ -204,7 +214,15 @@ void ReportIgnoredKeys(const Context& context, const model::ClusterView& view,
                        const model::ApplicationSpec& application) {
   constexpr int kHasAnnotations = 24;
   const auto without_annotations = HostWithEngineBefore(view, kHasAnnotations);
+  constexpr int kNamesInterfaces = 28;
+  const auto without_names = HostWithEngineBefore(view, kNamesInterfaces);
+  const auto is_named = [](const auto& one) { return !one.second.interface_name.empty(); };
   for (const auto& [name, spec] : application.services) {
+    if (without_names && absl::c_any_of(spec->networks, is_named)) {
+      context.Report(
+          KeyIgnored{name, absl::StrCat("`interface_name` needs Docker ", kNamesInterfaces,
+                                        " or later, and has no effect on ", *without_names)});
+    }
     if (without_annotations && !spec->annotations.empty()) {
       context.Report(KeyIgnored{
           name, absl::StrCat("`annotations` need Docker ", kHasAnnotations,

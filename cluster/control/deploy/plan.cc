@@ -10,6 +10,7 @@
 #include "cluster/control/deploy/forecast.h"
 #include "cluster/control/deploy/placement_advice.h"
 #include "cluster/control/deploy/service_selection.h"
+#include "cluster/control/images/mounted_images.h"
 #include "cluster/model/mirror.h"
 
 namespace keelson::control {
@@ -130,7 +131,9 @@ Future<Plan> PlanDeployment(const Context& context, DeployRequest request) {
                          CheckComposeContainers(context, view, app, ComposePolicy::kRefuse));
     compose_containers = checked.status();
   }
-  const auto pinned = co_await std::move(pinning);
+  auto pinned = co_await std::move(pinning);
+  KEELSON_AWAIT_RESULT(mounted, PinMountedImages(context, view, pin, &package));
+  if (pinned.ok()) pinned = mounted;
   const auto pending = ApplyFixes(view, resolved.recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
   ReportIgnoredKeys(context, view, package.application);

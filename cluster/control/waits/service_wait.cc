@@ -8,6 +8,7 @@
 #include "base/await.h"
 #include "base/try.h"
 #include "cluster/control/waits/cluster_watch.h"
+#include "cluster/control/waits/container_waits.h"
 #include "cluster/control/waits/reachability.h"
 #include "cluster/control/waits/task_reporter.h"
 
@@ -61,6 +62,22 @@ absl::Status TaskFailure(const model::Task& task) {
       task.allocation->service(), " on ", task.allocation->host, ": ", task.status->message)));
 }
 
+// Begins with the words of Docker Compose, which scripts look for.
+absl::Status DependencyFailure(const model::ClusterView& view, const model::Task& task,
+                               const std::string& dependent) {
+  std::string text = "dependency failed to start";
+  for (const Container& one : ContainersIn(view, task.allocation->app())) {
+    if (one.allocation.id != task.allocation->id) continue;
+    if (HasExited(one.status)) {
+      absl::StrAppend(&text, ": container ", one.name, " exited (", one.status.exit_code, ")");
+    } else if (one.status.running) {
+      absl::StrAppend(&text, ": container ", one.name, " is unhealthy");
+    }
+  }
+  return Refused(absl::FailedPreconditionError(
+      absl::StrCat(text, "\n", dependent, " needs ", TaskFailure(task).message())));
+}
+
 // Returns the reason why a service for which the scheduler waits will not start, or OK.
 absl::Status ObstacleOf(const model::ClusterView& view, const AppId& app,
                         const model::ServiceSpec& spec, const model::Waiting& waiting) {
@@ -79,9 +96,7 @@ absl::Status ObstacleOf(const model::ClusterView& view, const AppId& app,
       const bool satisfies = task->status && task->status->phase == Phase::kRunning &&
                              dependency.condition == Goal::kStarted;
       if (!HasFailed(*task) || satisfies) continue;
-      return Refused(absl::FailedPreconditionError(
-          absl::StrCat("a dependency of ", waiting.service,
-                       " failed to start: ", TaskFailure(*task).message())));
+      return DependencyFailure(view, *task, waiting.service);
     }
   }
   return absl::OkStatus();
@@ -140,6 +155,14 @@ bool FitsOnNoHost(const model::ClusterView& view, const ServiceId& service) {
   return rollout != nullptr && absl::c_any_of(rollout->waiting, [&](const model::Waiting& one) {
            return one.unplaced && one.service == service.name;
          });
+}
+
+std::optional<Container> RunningJobOf(const model::ClusterView& view, const ServiceId& service) {
+  for (Container& one : ContainersIn(view, service.app, {service.name})) {
+    if (one.allocation.is_job() && one.status.running && !one.task.host_is_lost)
+      return std::move(one);
+  }
+  return std::nullopt;
 }
 
 // Whether the scheduler or an agent is still working towards the start of the service.
@@ -211,6 +234,7 @@ Future<Done> WaitForServices(const Context& context, Rollout rollout, ServiceGoa
     bool all = HasBegun(view, rollout);
     for (const auto& [service, goal] : all ? goals : ServiceGoals()) {
       const auto reached = HasReached(view, rollout, service, goal);
+      if (!reached.ok() && IsCreatingContainers(view, rollout.app)) co_return UnderWay();
       if (!reached.ok()) co_return reached.status();
       all &= *reached;
     }
@@ -290,8 +314,9 @@ Future<Container> FindRunningContainer(const Context& context, ServiceId service
       return Reached();
     }
     if (!lost.ok() && FitsOnNoHost(view, service)) return Reached();
-    if (!IsBeingStarted(view, service)) return Reached();
-    return UnderWay{.timeout = absl::Minutes(1)};
+    if (IsBeingStarted(view, service)) return UnderWay{.timeout = absl::Minutes(1)};
+    if (!slot && lost.ok()) found = RunningJobOf(view, service);
+    return Reached();
   };
   // Unlike a wait, this read works without a quorum.
   KEELSON_AWAIT_VALUE(first, ReadCluster(context, service.app));
@@ -303,9 +328,10 @@ Future<Container> FindRunningContainer(const Context& context, ServiceId service
   }
   if (found) co_return *std::move(found);
   if (!lost.ok()) co_return lost;
-  co_return Refused(absl::NotFoundError(absl::StrCat("no container of ", service.ToString(),
-                                                     " is running; `kvctl ps -p ",
-                                                     service.app.str(), "` lists the containers")));
+  co_return Refused(absl::NotFoundError(
+      absl::StrCat("service \"", service.name, "\" is not running",
+                   slot ? absl::StrCat(" container #", *slot) : "", "; `kvctl ps -p ",
+                   service.app.str(), "` lists the containers")));
 }
 
 }  // namespace keelson::control

@@ -1,0 +1,33 @@
+#include "kvctl/apps/image_mounts.h"
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "client/keelson/upgrade.h"
+#include "cluster/control/cluster_reader.h"
+
+namespace keelson::kvctl {
+
+absl::Status CheckImageMounts(const Session& session, const model::ApplicationSpec& application) {
+  constexpr uint32_t kFirstVersion = 7;
+  const auto user = absl::c_find_if(application.services, [](const auto& service) {
+    return absl::c_any_of(service.second->mounts,
+                          [](const auto& mount) { return mount.type == model::MountType::kImage; });
+  });
+  if (user == application.services.end()) return absl::OkStatus();
+  const auto refusal = [&user](const std::string& reason) {
+    return control::Refused(absl::FailedPreconditionError(
+        absl::StrCat("services.", user->first, " mounts an image, ", reason)));
+  };
+  KEELSON_TRY_VALUE(view, control::ReadCluster(session.context(), application.name).Get());
+  for (const auto& [name, host] : view.hosts()) {
+    if (host.info && !host.info->features.contains(model::kImageMountsFeature))
+      return refusal(absl::StrCat("which the agent of ", name, " cannot do; run `kvctl upgrade`"));
+  }
+  const auto upgrade = client::Upgrade(session.invocation().client().kv().core()).Status();
+  if (upgrade.ok() ? upgrade->cluster_version >= kFirstVersion
+                   : !absl::IsUnimplemented(upgrade.status()))
+    return upgrade.status();
+  return refusal("which the previous release cannot do; run `kvctl upgrade --finalize` first");
+}
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,104 @@
+"""What scripts for Docker Compose look for: its lines for containers, its messages, and its objects."""
+
+from lab.check import check
+from lab.checks.retries import compose
+from lab.cluster import Lab
+from lab.commands import require, wait_until
+from lab.engines import UNSTABLE
+from lab.project import Project, on
+
+PAIR = """
+  db: {<<: *base, healthcheck: {test: "true", interval: 1s}}
+  web: {<<: *base, depends_on: {db: {condition: service_healthy}}, labels: {version: "${VERSION}"}}
+"""
+
+HOOKS = """
+  first: {<<: *base, command: sleep 1, depends_on: [saver]}
+  saver: {<<: *base, pre_stop: [{command: "sh -c 'echo saved; exit ${CODE}'"}]}
+"""
+
+OBJECTS = f"""
+  db: {{<<: *base, {on("h1")}, network_mode: bridge, volumes: ["rows:/rows"]}}
+  web: {{<<: *base, {on("h2")}, network_mode: bridge, links: ["db:database"]}}
+volumes: {{rows: {{labels: {{kind: "${{KIND}}"}}}}}}
+"""
+
+DOCKER_28 = """
+  web:
+    <<: *base
+    networks: {default: {interface_name: lan}}
+    volumes: [{type: image, source: "demo:${VERSION}", target: /other, image: {subpath: etc}}]
+"""
+
+
+def expect(project: Project, line: str, *texts: str, code: int = 0) -> str:
+    """Returns all that the command prints, which must contain the texts."""
+    done = compose(project, line)
+    printed = done.stdout + done.stderr
+    require(done.returncode == code and all(text in printed for text in texts),
+            f"`{line}` does not exit with {code} and print {texts}: {done}")
+    return printed
+
+
+@check("compose-lines", "each verb of Compose names the containers that it has changed", calm=True)
+def verbs_name_their_containers(lab: Lab, _: int) -> str:
+    project = Project(lab, "worded", PAIR, VERSION="1")
+    db, web = " Container worded-db-1 ", " Container worded-web-1 "
+    expect(project, "create", db + "Created", web + "Created")
+    require(expect(project, "ps -a --format {{.State}}").split() == ["created"] * 2, "`create` has created nothing")
+    expect(project, "start", db + "Healthy", web + "Started")
+    project.set(VERSION="2")
+    expect(project, "up -d", db + "Running", web + "Recreated")
+    require(sum(len(host.docker("ps", "-aq", "--filter", "name=worded-web").split()) for host in lab.hosts) == 1,
+            "`up -d` has returned before the replaced container was gone")
+    require("Container" not in expect(project, "--progress quiet up -d"), "quiet progress has lines")
+    expect(project, "pause web", web + "Paused")
+    expect(project, "pause web", "already paused", code=1)
+    expect(project, "unpause web", web + "Unpaused")
+    project.write("config.json", '{"psFormat": "{{.Service}}!"}')
+    expect(project, "version; DOCKER_CONFIG=. kvctl compose ps web", "web!")
+    expect(project, "stop web", web + "Stopped")
+    expect(project, "stop absent", "no such service: absent", code=1)
+    expect(project, "down", db + "Removed", web + "Removed")
+    return "9 verbs"
+
+
+@check("compose-hooks", "the output of a `pre_stop` hook is shown, and its failure fails `down`", calm=True)
+def stop_hooks_are_reported(lab: Lab, _: int) -> str:
+    project = Project(lab, "hooked", HOOKS, CODE="0")
+    expect(project, "up --abort-on-container-exit", "Attaching to first-1, saver-1", "saver-1 -> saved")
+    project.set(CODE="5")
+    expect(project, "up -d saver")
+    expect(project, "down", "saver hook exited with status 5: saved", code=1)
+    expect(project, "down", "Removed")
+    return "the second `down` removes the stopped containers"
+
+
+@check("compose-objects", "links over the bridge, orphans of `run`, and a volume that `up -y` recreates", calm=True)
+def objects_behave_as_under_compose(lab: Lab, _: int) -> str:
+    project = Project(lab, "linked", OBJECTS, KIND="old")
+    expect(project, "up -d")
+    wait_until("the link resolves", lambda: compose(project, "exec web ping -c1 -W1 database").returncode == 0, 20)
+    expect(project, "run db touch /rows/old")
+    expect(project, "run -d --rm db true", "orphan containers")
+    project.set(KIND="new")
+    expect(project, "up -d --remove-orphans")
+    wait_until("the jobs are gone", lambda: "-run-" not in expect(project, "ps -a"), 20)
+    expect(project, "exec db ls /rows", "old")
+    project.set(KIND="newer")
+    expect(project, "up -d -y", "trash")
+    require("old" not in expect(project, "exec db ls /rows"), "the volume was not recreated")
+    require("newer" in lab["h1"].docker("volume", "inspect", "linked_rows"), "the volume lacks its label")
+    expect(project, "down -v")
+    return "the volume changes only with -y"
+
+
+@check("image-mounts", "a service mounts an image that one host has, and names its interface", engines=(UNSTABLE,) * 3)
+def images_are_mounted(lab: Lab, _: int) -> str:
+    project = Project(lab, "mounting", DOCKER_28 + f"    {on('h2')}\n")
+    for version in ("1", "2"):
+        project.set(VERSION=version)
+        expect(project, "up -d")
+        require(compose(project, "exec web cat /other/version").stdout == version + "\n", f"demo:{version} is not mounted")
+    expect(project, "run --rm web ip link show lan", "lan@")
+    return "a new image replaces the container"

@@ -55,6 +55,9 @@ std::optional<RouteProblem> ProblemOfEntry(const ClusterView& view, const std::s
   for (const auto& [host, address] : assignment->hosts) {
     if (!is_live(host))
       return RouteProblem{Kind::kBroken, absl::StrCat("it leads to ", host, ", which is lost")};
+    if (!setting.hosts.empty() && !setting.hosts.contains(host))
+      return RouteProblem{Kind::kBroken,
+                          "none of its hosts can serve it, so it still leads to " + host};
     if (setting.method == EntryAddress::Method::kDns) continue;
     if (const auto error = EntryErrorOn(view, entry, host))
       return RouteProblem{Kind::kBroken, absl::StrCat(host, " cannot hold it: ", *error)};

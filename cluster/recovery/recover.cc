@@ -12,6 +12,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/model/backup_coverage.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/dns_records.h"
 #include "cluster/model/keys.h"
 #include "cluster/model/mirror.h"
 #include "cluster/model/public_address.h"
@@ -34,7 +35,8 @@ bool IsCopied(const std::string& key) {
   if (!IsClusterKey(key) || key == model::kDefaultCopiesKey) return true;
   return key.starts_with(absl::StrCat(cluster_keys::kSettings, "_/")) &&
          !key.starts_with(model::BackupTarget::kKeys) && !key.starts_with(model::kFencedKeys) &&
-         !key.starts_with(cluster_keys::kWebhooks) && key != model::RecoveryState::kKeys &&
+         !key.starts_with(cluster_keys::kWebhooks) &&
+         !key.starts_with(model::EntryAddress::kKeys) && key != model::RecoveryState::kKeys &&
          key != model::StoreBackupRequest::kKeys && key != model::TunnelSetting::kKeys;
 }
 
@@ -168,6 +170,11 @@ class ClusterRecovery {
       const absl::Status opened = ContentOf(secret).status();
       if (!opened.ok()) Report("warning: ", what, " does not come back: ", opened.message());
     });
+    // The rehearsal of a recovery must not take the visitors from a cluster that still runs.
+    for (const auto& [key, entry] : saved().records().Of<model::EntryAddress>()) {
+      Report("warning: the entry address ", key.name,
+             " does not come back; run `kvctl entry add` once this cluster is to get the visitors");
+    }
     for (const auto& [name, app] : VolumesOfRemovedApplications(saved())) {
       Report("warning: ", name, " does not come back, because ", app.str(),
              " was down; `kvctl volume restore` restores an earlier backup of it");

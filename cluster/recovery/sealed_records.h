@@ -21,7 +21,7 @@ void ForEachSealedRecord(const model::ClusterView& view, Visit visit) {
   for (auto [key, record] : view.records().Of<Issuer>()) {
     if (key.name == Issuer::kCluster)
       visit("the CA of private names", KeyFor<Issuer>(key), record, record.for_managers);
-    if (key.name != Issuer::kCluster && key.name != Issuer::kAcme)
+    if (key.name.starts_with(Issuer::kDnsPrefix) || key.name.starts_with(Issuer::kBindingPrefix))
       visit("the credentials " + key.name, KeyFor<Issuer>(key), record, record.for_managers);
   }
   for (const auto& [key, stored] : view.records().Of<Certificate>()) {

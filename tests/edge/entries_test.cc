@@ -87,6 +87,9 @@ TEST_F(EntriesTest, AnAddressMovesOnlyIfItMust) {
             ToJson(model::HostSettings{.availability = model::Availability::kDrained}));
   view_.Store({.scope = "h1"}, model::EntryReport{.errors = {{kEntry, "another network"}}});
   EXPECT_EQ(Decide(), "10.0.0.3");
+  view_.Store({kEntry}, model::EntryAddress{.method = Method::kArp, .hosts = {"h1"}});
+  EXPECT_EQ(Decide(), "10.0.0.3");
+  EXPECT_THAT(Problem(), HasSubstr("still leads to h3"));
 }
 
 TEST_F(EntriesTest, AnAddressWorksOnceTheProviderAndItsHostHaveIt) {

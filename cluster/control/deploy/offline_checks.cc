@@ -2,6 +2,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
+#include "cluster/control/deploy/compose_rules.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/images/image_choice.h"
 #include "cluster/control/routes/registry.h"
 #include "cluster/control/routes/routes.h"
@@ -11,6 +13,7 @@ namespace keelson::control {
 
 absl::Status CheckWithoutCluster(model::ApplicationSpec application) {
   const model::ClusterView empty;
+  KEELSON_TRY(CheckComposeRules(application, NamedOrAll(application, {}), nullptr));
   KEELSON_TRY(ResolveRoutes(empty, &application));
   KEELSON_TRY(CheckDiscoveryKeys(empty, application));
   for (const auto& [name, spec] : application.services) {

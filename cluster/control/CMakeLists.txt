@@ -42,7 +42,7 @@ keelson_library(keelson_control
     deploy/deploy.cc
     deploy/discovery_advice.cc
     deploy/forecast.cc
-    deploy/offline_checks.cc deploy/pending_fixes.cc
+    deploy/later_fixes.cc deploy/offline_checks.cc finalized.cc deploy/pending_fixes.cc
     deploy/placement_advice.cc
     deploy/plan.cc
     deploy/port_assignment.cc

@@ -4,8 +4,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
-#include "client/keelson/upgrade.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/finalized.h"
 #include "cluster/control/waits/cluster_watch.h"
 #include "cluster/recovery/backup_plan.h"
 #include "cluster/recovery/cluster_backup.h"
@@ -114,13 +114,8 @@ absl::Status CheckTargetName(const std::string& name) {
 // Release d3e5289 could not use such a target after a return to it.
 absl::Status CheckFinalized(const Context& context, const NewTarget& target) {
   if (!target.location.starts_with("rest:") && !target.credentials.s3_virtual_host) return {};
-  constexpr uint32_t kFirstVersion = 7;
-  const auto upgrade = client::Upgrade(context.client.kv().core()).Status();
-  if (upgrade.ok() ? upgrade->cluster_version >= kFirstVersion
-                   : !absl::IsUnimplemented(upgrade.status()))
-    return upgrade.status();
-  return absl::FailedPreconditionError(
-      "the previous release cannot use this kind of target; run `kvctl upgrade --finalize` first");
+  return control::RequireFinalized(context.client,
+                                   "the previous release cannot use this kind of target");
 }
 
 }  // namespace

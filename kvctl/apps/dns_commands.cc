@@ -7,8 +7,8 @@
 #include "base/ip_address.h"
 #include "base/json.h"
 #include "base/try.h"
-#include "client/keelson/upgrade.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/finalized.h"
 #include "cluster/control/routes/dns.h"
 #include "cluster/model/codec.h"
 #include "kvctl/apps/commands.h"
@@ -20,13 +20,8 @@ namespace keelson::kvctl {
 namespace {
 
 absl::Status CheckFinalizedForDns(const Invocation& invocation) {
-  constexpr uint32_t kFirstVersion = 7;
-  const auto upgrade = client::Upgrade(invocation.client().kv().core()).Status();
-  if (upgrade.ok() ? upgrade->cluster_version >= kFirstVersion
-                   : !absl::IsUnimplemented(upgrade.status()))
-    return upgrade.status();
-  return absl::FailedPreconditionError(
-      "the previous release would ignore this setting; run `kvctl upgrade --finalize` first");
+  return control::RequireFinalized(invocation.client(),
+                                   "the previous release would ignore this setting");
 }
 
 absl::StatusOr<std::string> ReadProviderSecret(Invocation& invocation, const std::string& what) {

@@ -8,12 +8,35 @@
 
 #include "absl/strings/str_join.h"
 #include "cluster/compose/sources.h"
+#include "cluster/control/deploy/later_fixes.h"
+#include "cluster/control/finalized.h"
 #include "kvctl/apps/former_name.h"
 #include "kvctl/compose/verb_rows.h"
 
 namespace keelson::kvctl {
 
+namespace {
+
 using Kind = FlagSpec::Kind;
+
+// Release d3e5289 would compute another hash for a corrected service, and replace its containers.
+void HoldBackUntilFinalized(const Invocation& invocation, model::ApplicationSpec* application) {
+  std::optional<bool> is_finalized;
+  for (auto& [name, spec] : application->services) {
+    model::ServiceSpec held = *spec;
+    const std::vector<std::string> fixes = control::HoldBackLaterFixes({}, &held);
+    if (fixes.empty()) continue;
+    // A cluster that does not respond stores nothing either.
+    if (!is_finalized) is_finalized = control::IsFinalized(invocation.client()).value_or(true);
+    if (*is_finalized) return;
+    spec = std::move(held);
+    for (const std::string& fix : fixes)
+      invocation.err() << name << ": after `kvctl upgrade --finalize` and its next change, " << fix
+                       << "\n";
+  }
+}
+
+}  // namespace
 
 std::vector<FlagSpec> WithProjectFlags(std::vector<FlagSpec> own) {
   std::vector<FlagSpec> flags = {
@@ -118,6 +141,7 @@ absl::StatusOr<compose::Package> PackProject(const Invocation& invocation,
   }
   auto package = compose::Pack(project, *compose::DiskFiles(invocation.in()));
   if (!package.ok()) return package.status();
+  HoldBackUntilFinalized(invocation, &package->application);
   package->former_name = ReadFormerName(project.directory);
   for (const std::string& remark : package->remarks) invocation.err() << remark << "\n";
   return package;

@@ -1,6 +1,7 @@
 #include "kvctl/apps/swarm_flag.h"
 
-#include "client/keelson/upgrade.h"
+#include "base/try.h"
+#include "cluster/control/finalized.h"
 
 namespace keelson::kvctl {
 
@@ -17,13 +18,9 @@ absl::StatusOr<control::SwarmChoice> SwarmChoiceOf(const Session& session) {
   if (!flags.Given("swarm")) return control::SwarmChoice{.suggest = true};
   if (!flags.Bool("swarm")) return control::SwarmChoice{.follow = false};
   // After a return to release d3e5289, its agents would leave the templates as they are.
-  constexpr uint32_t kFirstVersion = 7;
-  const auto upgrade = client::Upgrade(session.context().client.kv().core()).Status();
-  if (upgrade.ok() && upgrade->cluster_version >= kFirstVersion)
-    return control::SwarmChoice{.follow = true};
-  if (!upgrade.ok() && !absl::IsUnimplemented(upgrade.status())) return upgrade.status();
-  return control::Refused(absl::FailedPreconditionError(
-      "the previous release does not know --swarm; run `kvctl upgrade --finalize` first"));
+  KEELSON_TRY(control::RequireFinalized(session.context().client,
+                                        "the previous release does not know --swarm"));
+  return control::SwarmChoice{.follow = true};
 }
 
 }  // namespace keelson::kvctl

@@ -33,7 +33,10 @@ ExitCode RunTune(Invocation& invocation) {
   const std::vector<std::string>& named = invocation.arguments();
   if (!invocation.flags().Bool("databases") && named.empty() && !SelectsProject(invocation.flags()))
     return TuneStore(invocation);
-  KVCTL_PARSE_VALUE(invocation, package, LoadPackage(invocation));
+  KVCTL_PARSE_VALUE(invocation, project, LoadProject(invocation, named));
+  PrintNotices(invocation, project);
+  KVCTL_PARSE_VALUE(invocation, package,
+                    compose::Pack(project, *compose::DiskFiles(invocation.in())));
   // Databases with a stated size need no cluster.
   auto tunings = TuneDatabases(package.application, {});
   if (!tunings.ok()) {

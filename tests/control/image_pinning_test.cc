@@ -325,7 +325,7 @@ TEST_F(ImagePinningTest, APullFollowsLatestAndIgnoresTheAgeOfAnImage) {
   const compose::Package package = Shop(
       R"("a":{"image":"good","pull_policy":"missing"},"b":{"image":"good:1","pull_policy":"daily"},)"
       R"("c":{"image":"good:2","pull_policy":"missing"})");
-  Up(package);
+  Value(Deploy(context_, {.package = package}));
   std::vector<bool> asked;
   for (const PulledImage& image : Value(PullImages(context_, {.package = package})))
     asked.push_back(image.is_from_registry);

@@ -154,5 +154,15 @@ TEST_F(PendingFixesTest, AnotherSeparatorOfNamesAloneReplacesNoContainer) {
   EXPECT_TRUE(StoredWeb().underscore_names);
 }
 
+TEST_F(PendingFixesTest, AKeyThatWasStoredAsATextTakesEffectOnlyWithTheNextChange) {
+  UpAsReleased(
+      R"("web":{"image":"good:1","ports":[{"target":80}],"x-proxy-protocol":"true","pinned":"good@sha256:1"})");
+  Up(Shop(R"("web":{"image":"good:1","ports":[{"target":80}],"x-proxy-protocol":true})"));
+  EXPECT_FALSE(StoredWeb().proxy_protocol);
+  EXPECT_EQ(StoredWeb().ports[0].assigned, std::nullopt);
+  Up(Shop(R"("web":{"image":"good:2","ports":[{"target":80}],"x-proxy-protocol":true})"));
+  EXPECT_TRUE(StoredWeb().proxy_protocol);
+}
+
 }  // namespace
 }  // namespace keelson::control

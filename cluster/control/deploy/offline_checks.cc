@@ -16,6 +16,9 @@ absl::Status CheckWithoutCluster(model::ApplicationSpec application) {
   KEELSON_TRY(CheckComposeRules(application, NamedOrAll(application, {}), nullptr));
   KEELSON_TRY(ResolveRoutes(empty, &application));
   KEELSON_TRY(CheckDiscoveryKeys(empty, application));
+  // The rule for health checks depends on what is deployed, so this release stands in for that.
+  const model::Release same{.application = application};
+  KEELSON_TRY(CheckComposeRules(application, NamedOrAll(application, {}), &same));
   for (const auto& [name, spec] : application.services) {
     const auto policy = ParsePullPolicy(spec->pull_policy);
     if (policy.ok()) continue;

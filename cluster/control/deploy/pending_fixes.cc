@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/control/deploy/later_fixes.h"
 #include "cluster/control/deploy/port_assignment.h"
 #include "cluster/control/deploy/released_files.h"
 #include "cluster/control/deploy/service_selection.h"
@@ -31,46 +32,6 @@ constexpr LoaderFix kLoaderFixes[] = {
     {"`:z` takes effect for files of the project", UndoRelabelling},
     {"`gpus` takes effect", [](ServiceSpec* spec) { spec->gpus.clear(); }},
 };
-
-// A part of a service that the loader of release d3e5289 did not produce.
-struct LaterFix {
-  const char* text;
-  // Takes the part back, unless `stored` shows that the service has got the correction.
-  void (*hold_back)(const ServiceSpec& stored, ServiceSpec* spec);
-};
-
-constexpr LaterFix kLaterFixes[] = {
-    {"`interface_name` takes effect",
-     [](const ServiceSpec& stored, ServiceSpec* spec) {
-       const auto is_named = [](const auto& one) { return !one.second.interface_name.empty(); };
-       if (absl::c_any_of(stored.networks, is_named)) return;
-       for (auto& [name, attachment] : spec->networks) attachment.interface_name.clear();
-     }},
-    {"`links` work with `network_mode: bridge`",
-     [](const ServiceSpec& stored, ServiceSpec* spec) {
-       if (spec->network_mode.name == "bridge" && stored.networks.empty()) spec->networks.clear();
-     }},
-    {"a variable without a value removes that of the image",
-     [](const ServiceSpec& stored, ServiceSpec* spec) {
-       if (stored.process.unset_environment.empty()) spec->process.unset_environment.clear();
-     }},
-    // Compose, too, keeps the names of existing containers, with and without the flag.
-    {"`--compatibility` decides between hyphens and underscores in the names of containers",
-     [](const ServiceSpec& stored, ServiceSpec* spec) {
-       spec->underscore_names = stored.underscore_names;
-     }},
-};
-
-// Returns the texts of the corrections that `spec` has lost.
-std::vector<std::string> HoldBackLaterFixes(const ServiceSpec& stored, ServiceSpec* spec) {
-  std::vector<std::string> texts;
-  for (const LaterFix& fix : kLaterFixes) {
-    const ServiceSpec before = *spec;
-    fix.hold_back(stored, spec);
-    if (*spec != before) texts.emplace_back(fix.text);
-  }
-  return texts;
-}
 
 // A service in both of its forms.
 struct Forms {
@@ -191,8 +152,9 @@ absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& vie
       HoldBackLaterFixes(*before, &held);
       if (keeps ||
           ContainerHash(held, *application) == ContainerHash(*before, current->application)) {
-        result = std::move(held);
         for (const std::string& text : later) pending.push_back({name, text, true});
+        // The order of the stored keys is part of the document's hash.
+        result = !later.empty() && held == *before ? *before : held;
       }
     }
     if (result != *spec) spec = std::move(result);

@@ -60,7 +60,10 @@ Future<OptionalPin> PinAlone(const Context& context, const model::ClusterView& v
   request.services.clear();
   request.delivery = Delivery::kAll;
   KEELSON_AWAIT_OK(PinImages(context, view, request, &alone));
-  co_return OptionalPin(services.begin()->second->pinned);
+  const model::ServiceSpec& spec = *services.begin()->second;
+  // If no agent can be asked, a container must not be replaced merely because it loses the pin.
+  if (!spec.pinned && current != nullptr) co_return PinOfMount(current->application, spec.image);
+  co_return OptionalPin(spec.pinned);
 }
 
 }  // namespace

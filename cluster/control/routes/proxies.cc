@@ -2,10 +2,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
+#include "base/try.h"
 #include "client/keelson/recipes/async.h"
-#include "client/keelson/upgrade.h"
 #include "cluster/control/application_store.h"
 #include "cluster/control/apps/known_services.h"
+#include "cluster/control/finalized.h"
 #include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/route_health.h"
 
@@ -18,21 +19,20 @@ bool HasOlderProxy(const model::HostView& host) {
 
 Future<Done> CheckProxiesKnow(const Context& context, const model::ClusterView& view,
                               std::string feature) {
-  constexpr uint32_t kFirstVersion = 7;
   for (const auto& [name, host] : view.hosts()) {
     if (!HasOlderProxy(host)) continue;
     co_return Refused(absl::FailedPreconditionError(absl::StrCat(
         "the agent of ", name, " is too old for ", feature, "; upgrade or remove that host")));
   }
-  const auto ask = [core = context.client.kv().core()](const client::recipes::WaitOptions&) {
-    return client::Upgrade(core).Status();
+  const auto ask = [client = context.client,
+                    feature](const client::recipes::WaitOptions&) -> absl::StatusOr<Done> {
+    KEELSON_TRY(
+        RequireFinalized(client, absl::StrCat("the previous release does not know ", feature)));
+    return Done();
   };
-  KEELSON_AWAIT_RESULT(upgrade, client::recipes::Async(context.client, ask));
-  if (!upgrade.ok() && !absl::IsUnimplemented(upgrade.status()))
-    co_return Refused(upgrade.status());
-  if (upgrade.ok() && upgrade->cluster_version >= kFirstVersion) co_return Done();
-  co_return Refused(absl::FailedPreconditionError(absl::StrCat(
-      "the previous release does not know ", feature, "; run `kvctl upgrade --finalize` first")));
+  KEELSON_AWAIT_RESULT(finalized, client::recipes::Async(context.client, ask));
+  if (!finalized.ok()) co_return Refused(finalized.status());
+  co_return Done();
 }
 
 std::optional<std::string> NewRouteFeatureOf(const model::ApplicationSpec& application) {

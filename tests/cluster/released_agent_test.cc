@@ -275,9 +275,13 @@ TEST_P(ReleasedAgentTest, TheNetworkProcessGetsTheStateThatItHad) {
   for (const char* host : {"h1", "h2", "h3"}) {
     ASSERT_TRUE(view_.Apply(model::LiveKey(host), &live, view_.revision() + 1).ok());
   }
-  const auto state =
-      agent::NetworkStateOf(view_, GetParam(), {.nameservers = released->nameservers});
+  auto state = agent::NetworkStateOf(view_, GetParam(), {.nameservers = released->nameservers});
   ASSERT_TRUE(state.ok()) << state.status();
+  // The released state has neither of these fields.
+  for (net::PublishedPort& port : state->ports) port.engine_subnets.clear();
+  for (auto& [name, network] : state->networks) {
+    for (net::Member& member : network.members) member.network_rank = 0;
+  }
   released->revision = 0;
   EXPECT_EQ(net::ToJson(*state), net::ToJson(*released));
   EXPECT_EQ(net::ParseNetworkState(net::ToJson(*state)).value(), *released);

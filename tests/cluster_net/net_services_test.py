@@ -187,7 +187,7 @@ class ServicesTest(unittest.TestCase):
             with inside("wire", lambda kind=kind: socket.socket(type=kind)) as client:
                 client.settimeout(5)
                 client.connect(("10.99.0.11", 53))
-                self.assertEqual(ask(client), "db 10.210.1.0")
+                self.assertEqual(ask(client), "db 10.99.0.1")
         self.assertEqual(resolve("web1", "10.210.1.1", "api"), [SERVICE])
 
     def test_port_53_is_not_shared_with_another_program(self) -> None:

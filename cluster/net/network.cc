@@ -136,6 +136,7 @@ absl::Status NetworkProcess::Run() {
   });
   KEELSON_TRY(Begin());
   loop_.run();
+  if (core_.phase() == ControlCore::Phase::kServing) namespaces_.ExpectSuccessor();
   return ended_;
 }
 

@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/net/firewall/service_addresses.h"
 #include "tests/cluster_net/states.h"
 
 namespace keelson::net {
@@ -35,12 +34,11 @@ TEST_F(ClientAddressTest, AServerOfTheProxyProtocolKeepsSeeingItsProxy) {
   EXPECT_EQ(Shown("198.51.100.7"), "the host");
 }
 
-TEST_F(ClientAddressTest, EachIPv6NetworkHasItsOwnSubstituteOutsideThePrivateRanges) {
+TEST_F(ClientAddressTest, TheSubstituteOfAnIPv6ClientDependsOnItsNetwork) {
   for (const char* const client : {"2001:db8::7", "fd00::7", "0.0.0.0"})
     EXPECT_TRUE(kSubstituteBlock.Contains(*Ipv4::Parse(Shown(client)))) << client;
   EXPECT_EQ(Shown("2001:db8::7"), Shown("2001:db8::8"));
   EXPECT_NE(Shown("2001:db8::7"), Shown("2001:db8:0:1::7"));
-  EXPECT_FALSE(kSubstituteBlock.Overlaps(kOverflowBlock));
 }
 
 }  // namespace

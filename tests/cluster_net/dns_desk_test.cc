@@ -167,7 +167,6 @@ TEST_F(SharedNetworkTest, AReverseLookupGivesANameThatLeadsBackToTheAddress) {
 TEST_F(SharedNetworkTest, ANetworkWithASubnetAnswersWithItsOwnAddresses) {
   Member db = shop().members[2];
   db.address = *Ipv4::Parse("172.28.0.5");
-  shop().services.clear();
   shop().engine_members = std::vector<Member>{db};
   Use();
   EXPECT_THAT(Ask(shop_, "db").records, ElementsAre("A 172.28.0.5"));

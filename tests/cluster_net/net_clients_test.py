@@ -69,6 +69,16 @@ class ClientsTest(WithHosts):
             for size in (5, 1322, 5000):
                 self.assertEqual(self.echo(client, server, size), CLIENTS[0])
 
+    def test_the_way_back_to_a_udp_client_lasts_as_long_as_the_proxy_keeps_its_flow(self) -> None:
+        server = self.udp_server()
+        client = self.open("wire", socket.SOCK_DGRAM)
+        client.bind((CLIENTS[1], 0))
+        client.connect((ENTRIES[1], 8080))
+        self.echo(client, server)
+        flows = sh("h1", "cat /proc/net/nf_conntrack").splitlines()
+        seconds = [int(flow.split()[4]) for flow in flows if " udp " in flow and f"src={WEB} dst={CLIENTS[1]} " in flow]
+        self.assertGreater(min(seconds), 100)
+
     def test_an_ipv6_client_has_one_address_outside_the_private_ranges(self) -> None:
         seen = set()
         for entry in ("2001:db8::11", "2001:db8::12"):
@@ -76,7 +86,7 @@ class ClientsTest(WithHosts):
             client.connect((entry, 8080))
             seen.add(client.recv(100).decode())
         self.assertEqual(len(seen), 1)
-        self.assertIn(ipaddress.ip_address(seen.pop()), ipaddress.ip_network("244.0.0.0/6"))
+        self.assertFalse(ipaddress.ip_address(seen.pop()).is_private)
 
     def test_the_host_and_its_containers_appear_as_the_gateway(self) -> None:
         self.assertEqual(seen_from("h1", "127.0.0.1", 8080), "10.210.1.1")

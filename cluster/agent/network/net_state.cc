@@ -114,6 +114,21 @@ class TaskCollector {
     if (allocation->spec->networks.size() > 1) in_several_networks_[*address] = allocation;
   }
 
+  // An external network with a subnet has its definition in another container of the same host.
+  Allocation WithExternalSubnets(Allocation allocation) const {
+    for (auto& [name, network] : allocation.networks) {
+      if (!network.external) continue;
+      for (const auto* const entry : view_.TasksOn(allocation.host)) {
+        if (!entry->second.allocation) continue;
+        const model::NetworkSpecs& others = entry->second.allocation->networks;
+        const auto defined = others.find(name);
+        if (defined != others.end() && HasSubnet(defined->second))
+          network.ipam = defined->second.ipam;
+      }
+    }
+    return allocation;
+  }
+
   void RankNetworks() {
     if (in_several_networks_.empty()) return;
     for (const auto& [number, record] : view_.resources().addresses()) {
@@ -122,7 +137,7 @@ class TaskCollector {
       }
     }
     for (const auto& [address, allocation] : in_several_networks_) {
-      for (const auto& [name, rank] : NetworkRanksOf(*allocation, users_)) {
+      for (const auto& [name, rank] : NetworkRanksOf(WithExternalSubnets(*allocation), users_)) {
         const auto network = state_.networks.find(name);
         if (network == state_.networks.end()) continue;
         for (net::Member& member : network->second.members) {
@@ -220,7 +235,9 @@ class TaskCollector {
           GetsTraffic(allocation, status) ? TargetFor(id, status, port) : std::nullopt;
       if (!target) continue;
       entry.targets.push_back(*target);
-      for (const net::Subnet& subnet : EngineSubnetsOf(allocation)) {
+      // Only this host's containers can have such neighbours in an external network.
+      const std::vector<net::Subnet> subnets = id.host == state_.host ? EngineSubnetsOf(WithExternalSubnets(allocation)) : EngineSubnetsOf(allocation);
+      for (const net::Subnet& subnet : subnets) {
         if (!absl::c_linear_search(entry.engine_subnets, subnet))
           entry.engine_subnets.push_back(subnet);
       }

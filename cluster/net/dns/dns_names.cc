@@ -27,6 +27,11 @@ class ScopeMaker {
     for (const NamedNetwork* const network : networks) {
       Add(network->first, network->second);
       for (const Service& service : network->second.services) {
+        // The scheduler does not know that an external network has a subnet.
+        if (HasOwnAddresses(network->second)) {
+          for (const std::string& known : service.names) Declare(known, network->first);
+          continue;
+        }
         AddTaskNames(network->first, network->second, service);
         if (asker_ == Asker::kContainer && !service.down) AddService(network->first, service);
       }
@@ -38,10 +43,14 @@ class ScopeMaker {
   }
 
  private:
+  bool HasOwnAddresses(const Network& network) const {
+    return network.engine_members && asker_ == Asker::kContainer;
+  }
+
   void Add(const std::string& name, const Network& network) {
     scope_->internal &= network.internal;
     for (const std::string& known : network.names) Declare(known, name);
-    const bool has_own_addresses = network.engine_members && asker_ == Asker::kContainer;
+    const bool has_own_addresses = HasOwnAddresses(network);
     for (const Member& member : has_own_addresses ? *network.engine_members : network.members) {
       const DnsScope::Named* const named = NamedOf(member, name);
       for (const std::string& known : member.names) Enter(scope_->names, known, name, named);

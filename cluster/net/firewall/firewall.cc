@@ -92,6 +92,15 @@ constexpr char kClientFrame[] = R"(table ip keelson {
 }
 )";
 
+// The way back to a UDP client must last as long as the proxy keeps the flow. The default is 30 s.
+constexpr char kFlowTimeout[] = R"(table ip keelson {
+	ct timeout udp_client {
+		protocol udp; l3proto ip; policy = { unreplied: 120, replied: 120 };
+	}
+}
+)";
+constexpr char kFlowTimeoutRule[] = "add rule ip keelson client_passes ip protocol udp ct timeout set \"udp_client\"\n";
+
 // In `bridge`, a container that has no door is reached by hosts alone. In `ip`, nobody outside
 // speaks as a container, neither directly nor inside of a VXLAN packet. Both ends of a TCP
 // connection hear what fits on the smallest link, also where nobody passes on "too big". Containers
@@ -234,9 +243,11 @@ class Difference {
 
 }  // namespace
 
+std::string FlowTimeoutProbe() { return absl::StrReplaceAll(kFlowTimeout, {{"keelson", "probe_keelson"}}); }
+
 // Both ends of every connection are in the same network, so replies need no rule of their own.
 FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interfaces,
-                          const std::optional<std::string>& bridge_mac) {
+                          const std::optional<std::string>& bridge_mac, FlowTimeouts timeouts) {
   FirewallPlan plan;
   plan.services = PlanServiceRules(state, interfaces, bridge_mac);
   plan.sets[kDownServices] = plan.services.down;
@@ -263,6 +274,7 @@ FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interface
   for (auto& [local, rules] : plan.doors)
     rules.push_back(absl::StrCat("ip saddr & ", mask, " == @cluster drop"));
   plan.frame = FrameOf(state, interfaces);
+  if (timeouts == FlowTimeouts::kOwn) absl::StrAppend(&plan.frame, kFlowTimeout, kFlowTimeoutRule);
   return plan;
 }
 

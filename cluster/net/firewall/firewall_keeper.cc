@@ -25,8 +25,11 @@ absl::StatusOr<FirewallKeeper::Found> FirewallKeeper::Reconcile(
 absl::StatusOr<FirewallKeeper::Found> FirewallKeeper::Write(
     const NetworkState& state, const std::optional<std::string>& bridge_mac) {
   const bool intact = IsIntact();
+  if (!intact && timeouts_ == FlowTimeouts::kDefault &&
+      commands_.Run({"nft", "--check", "-f", "-"}, FlowTimeoutProbe()).ok())
+    timeouts_ = FlowTimeouts::kOwn;
   const std::string rules = intact ? ChangeBetween(*std::move(applied_), {state, bridge_mac})
-                                   : WholeFirewall(PlanFirewall(state, interfaces_, bridge_mac));
+                                   : WholeFirewall(PlanFirewall(state, interfaces_, bridge_mac, timeouts_));
   const Found found = intact ? Found::kIntact : Found::kDamaged;
   applied_.reset();
   if (!rules.empty()) {
@@ -74,8 +77,8 @@ std::string FirewallKeeper::ChangeBetween(Inputs from, Inputs to) const {
     from.state.hosts.clear();
     to.state.hosts.clear();
   }
-  return FirewallChange(PlanFirewall(from.state, interfaces_, from.bridge_mac),
-                        PlanFirewall(to.state, interfaces_, to.bridge_mac));
+  return FirewallChange(PlanFirewall(from.state, interfaces_, from.bridge_mac, timeouts_),
+                        PlanFirewall(to.state, interfaces_, to.bridge_mac, timeouts_));
 }
 
 absl::StatusOr<std::string> FirewallKeeper::List() {

@@ -51,6 +51,7 @@ class FirewallKeeper {
   Commands& commands_;
   TableEvents& events_;
   const Interfaces interfaces_;
+  FlowTimeouts timeouts_ = FlowTimeouts::kDefault;  // of the present tables
   std::optional<Inputs> applied_;       // what the tables were made from, if that went well
   std::optional<std::string> listing_;  // what nft showed of them
 };

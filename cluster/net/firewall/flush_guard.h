@@ -5,6 +5,7 @@
 // packet that it has seen on the bridge, and the guard drops the packets without that mark.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <optional>
 
@@ -22,16 +23,21 @@ class FlushGuard {
  public:
   explicit FlushGuard(Commands& commands) : commands_(commands) {}
 
-  // Creates the table unless it is held already. Before Linux 5.12, nft fails and the host has no
-  // guard. REQUIRES: the kernel has the firewall for `subnet`.
+  // Creates the table unless it is held already. A later call finds out whether that has failed, as it does
+  // before Linux 5.12, tries again, and reports the first such failure.
+  // REQUIRES: the kernel has the firewall for `subnet`.
   absl::Status Hold(const Subnet& subnet);
   // Call it before another process writes the firewall: an older version sets no mark.
   void Release() { owner_.reset(); }
 
  private:
+  absl::Status Create(const Subnet& subnet);
+
   Commands& commands_;
   std::unique_ptr<Commands::Running> owner_;
   Subnet subnet_;
+  std::optional<std::chrono::steady_clock::time_point> verify_at_;  // nft does not respond
+  bool has_failed_ = false;
 };
 
 }  // namespace keelson::net

@@ -15,7 +15,7 @@ Ipv4 SubstituteFor(const in6_addr& address) {
   constexpr size_t kPrefixBytes = 8;
   uint32_t hash = 2166136261U;
   for (size_t i = 0; i < kPrefixBytes; ++i) hash = (hash ^ address.s6_addr[i]) * 16777619U;
-  return {kSubstituteBlock.base.bits | (hash & ~kSubstituteBlock.mask().bits)};
+  return {kSubstituteBlock.base.bits | ((hash ^ hash >> 16) & ~kSubstituteBlock.mask().bits)};
 }
 
 }  // namespace

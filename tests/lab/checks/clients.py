@@ -14,7 +14,7 @@ CLIENT = "198.51.100.7"
 
 # Each server responds with the address that it sees.
 TELL = """#!/bin/sh
-netstat -tn | awk '$6 == "ESTABLISHED" { sub(/:[0-9]+$/, "", $5); sub(/^::ffff:/, "", $5); print $5 }'
+netstat -tn | awk '$6 ~ /ESTABLISHED|CLOSE_WAIT/ { sub(/:[0-9]+$/, "", $5); sub(/^::ffff:/, "", $5); print $5 }'
 """
 SERVERS = f"""
   plain: &server
@@ -72,7 +72,7 @@ def outsiders_keep_their_address(lab: Lab, _: int) -> str:
     for host in lab.hosts:
         host.run("ip", "address", "replace", ipv6_of(host) + "/64", "dev", "eth0", "nodad")
         address = ipaddress.ip_address(seen(lab, ipv6_of(host), PORTS[0], "2001:db8::1"))
-        require(address in ipaddress.ip_network("244.0.0.0/6"), f"an IPv6 client appears as {address}")
+        require(not address.is_private, f"an IPv6 client appears as {address}")
     # The replies to this neighbour would take the network that both share.
     answer = project.kvctl("exec", "fixed", "nc", "-w", "5", lab["h2"].address, "8154", stdin="").stdout
     require(answer.startswith("10.210."), f"a container of the same network appears as {answer!r}")

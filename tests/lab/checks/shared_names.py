@@ -59,6 +59,11 @@ IN_BOTH = f"""
 networks:
   lan: {{ipam: {{config: [{{subnet: 172.31.8.0/24}}]}}}}
 """
+JOINER = """
+  app: {<<: *base, command: serve, ports: ["8155:80"], networks: {default: {}, lan: {ipv4_address: 172.31.8.11}}}
+networks:
+  lan: {external: true, name: twofold_lan}
+"""
 
 
 @check("names-beside-subnet", "a container that is also in a network with a subnet sees no name of another project", calm=True)
@@ -74,6 +79,10 @@ def engine_names_stay_apart(lab: Lab, _: int) -> str:
     host.docker("run", "--detach", "--init", "--name", "by-hand", "--network", network, "demo:1", "sleep", "1000")
     wait_until("a container that was started by hand has its name", lambda: addresses_of(own, "by-hand"), 30)
     host.docker("rm", "--force", "by-hand")
-    for project in (own, stranger):
+    joiner = Project(lab, "joiner", JOINER)
+    joiner.up()
+    require(addresses_of(own, "app") == {"172.31.8.11"}, f"app leads to {addresses_of(own, 'app')}")
+    own.kvctl("exec", "store", "wget", "-qO-", f"http://{host.address}:8155/index.html")
+    for project in (joiner, own, stranger):
         project.kvctl("down")
     return ""

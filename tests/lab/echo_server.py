@@ -18,6 +18,7 @@ class Echo(BaseHTTPRequestHandler):
         if key := self.headers["Sec-WebSocket-Key"]:
             self.echo_frames(key)
             return
+        threading.Event().wait(float(self.headers["X-Busy-Seconds"] or 0))
         received = self.rfile.read(int(self.headers["Content-Length"] or 0))
         if self.path == "/record":
             print(received.decode(), flush=True)
@@ -33,6 +34,8 @@ class Echo(BaseHTTPRequestHandler):
                            **{name.lower(): ",".join(self.headers.get_all(name, [])) for name in self.headers}})
         self.send_response(int(os.environ.get("STATUS", "200")))
         self.send_header("Content-Length", str(len(body)))
+        for number in range(int(self.headers["X-Cookies"] or 0)):
+            self.send_header("Set-Cookie", f"c{number}={'x' * 100}")
         self.end_headers()
         self.wfile.write(body.encode())
 

@@ -129,7 +129,8 @@ bool SeemsUnclaimed(const model::ClusterView& view, const AppId& app, const mode
     case Kind::kNetwork:  // A guest inherits any other network after a `down` of its owner.
       return id.name == app.str() + "_default";
     case Kind::kDomain:
-      return absl::c_none_of(view.records().Of<model::Route>(), has_domain);
+      return !id.name.starts_with("*.") &&
+             absl::c_none_of(view.records().Of<model::Route>(), has_domain);
     case Kind::kService:
       break;
   }

@@ -135,16 +135,21 @@ Decision ClaimAllUses(const std::map<model::AppId, ResourceIds>& used,
   return decision;
 }
 
-// A domain that another application's wildcard covers must keep its owner, whichever of the two
-// returns first. A share of the domain reserves it, and gives no other application any right.
+// A wildcard and another application's name around it must keep their owners, whichever of the two
+// returns first. A share with its own owner reserves a domain, and gives nobody a permission.
 std::vector<model::Share> SharesOfOwnNames(const model::ClusterView& cluster,
                                            const ClaimIndex& index) {
   std::vector<model::Share> shares;
   for (const auto& [name, claims] : cluster.records().Of<model::Claims>()) {
     for (const ResourceId& id : claims.owns) {
-      if (id.kind == ResourceId::Kind::kDomain &&
-          index.OwnerOf({id.kind, model::WildcardOver(id.name)}).value_or(claims.app) != claims.app)
+      if (id.kind != ResourceId::Kind::kDomain) continue;
+      for (const std::string& domain : {model::WildcardOver(id.name), "*." + id.name}) {
+        const ResourceId wildcard{id.kind, domain};
+        const model::AppId owner = index.OwnerOf(wildcard).value_or(claims.app);
+        if (owner == claims.app) continue;
         shares.push_back({claims.app, id, claims.app});
+        shares.push_back({owner, wildcard, owner});
+      }
     }
   }
   return shares;

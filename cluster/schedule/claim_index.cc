@@ -38,6 +38,10 @@ std::optional<model::AppId> OwnerOfDefaultNetwork(std::string_view name) {
   return model::AppId::Parse(name.substr(0, name.size() - kSuffix.size()));
 }
 
+bool IsAround(const std::string& domain, const std::string& wildcard) {
+  return "*." + domain == wildcard || model::WildcardOver(domain) == wildcard;
+}
+
 }  // namespace
 
 void ClaimIndex::Refresh() {
@@ -122,10 +126,16 @@ std::optional<model::Share> ClaimIndex::MissingShare(const model::AppId& app,
   const auto own = counted_.find(app);
   if (own != counted_.end() && own->second.Has(resource)) return std::nullopt;
   const std::optional<model::AppId> owner = OwnerOf(resource);
-  // A new name takes its visitors away from the wildcard that covers it.
   if (!owner && resource.kind == model::ResourceId::Kind::kDomain) {
+    // A new name takes its visitors away from the wildcard that covers it.
     const model::ResourceId wildcard{resource.kind, model::WildcardOver(resource.name)};
-    if (wildcard != resource) return MissingShare(app, wildcard);
+    if (wildcard != resource) return OwnerOf(wildcard) ? MissingShare(app, wildcard) : std::nullopt;
+    // A new wildcard gets the visitors of the names around it whenever those have no route.
+    for (auto held = holders_.lower_bound({resource.kind, ""});
+         held != holders_.end() && held->first.kind == resource.kind; ++held) {
+      if (!IsAround(held->first.name, wildcard.name)) continue;
+      if (auto share = MissingShare(app, held->first)) return share;
+    }
   }
   if (!owner || owner == app) return std::nullopt;
   const auto* const published = view_.records().Find<model::Claims>({owner->str()});

@@ -233,9 +233,22 @@ TEST_F(WildcardOwnershipTest, ANameBelowAnothersWildcardNeedsAShare) {
   EXPECT_EQ(Blog().step, Step::kReady);
 }
 
-TEST_F(WildcardOwnershipTest, ANameThatIsOlderThanTheWildcardKeepsItsOwnerAlsoInARecovery) {
+TEST_F(WildcardOwnershipTest, AWildcardNeedsAShareOfEachNameAroundIt) {
+  cluster_.Up("wiki", absl::StrCat(R"({"web":{"image":"a",)", kTenant, "}}"));
+  cluster_.Settle();
+  UpBlog(R"("routes":[{"host":"*.shop.test","port":80}])");
+  EXPECT_THAT(Blog().message, HasSubstr("the domain blog.shop.test belongs to wiki"));
+  Share("wiki", "domain/blog.shop.test", "blog");
+  EXPECT_EQ(Blog().step, Step::kFailed);
+  Share("shop", "domain/shop.test", "blog");
+  EXPECT_EQ(Blog().step, Step::kReady);
+}
+
+TEST_F(WildcardOwnershipTest, ANameAndAWildcardKeepTheirOwnersWithoutAShareAlsoInARecovery) {
   UpBlog(kTenant);
+  const std::string share = Share("blog", "domain/blog.shop.test", "shop");
   UpWildcard();
+  cluster_.Delete(share);
   UpBlog(absl::StrCat(kTenant, R"(,"hostname":"changed")"));
   EXPECT_EQ(Blog().step, Step::kReady);
   const schedule::Decision restored = schedule::RestoreOwners(cluster_.view(), 1);

@@ -231,9 +231,12 @@ Future<Done> ObtainShares(const Context& context, model::ClusterView* view, AppI
                           model::ResourceIds resources, ShareMode mode) {
   std::vector<model::Share> of_removed = MissingSharesOfRemoved(*view, app, resources);
   if (!of_removed.empty()) KEELSON_AWAIT_OK(CheckRemovedNames(context, std::move(of_removed)));
-  const std::vector<model::Share> missing = MissingShares(*view, app, resources);
-  for (const model::Share& share : missing) {
+  std::vector<model::Share> missing = MissingShares(*view, app, resources);
+  std::set<std::string> seen;
+  for (size_t i = 0; i < missing.size(); ++i) {
+    const model::Share share = missing[i];
     const std::string key = KeyOfShare(share);
+    if (!seen.insert(key).second) continue;
     const std::string value = model::EncodeText(share);
     // The store also checks the permission for the branch that it does not take.
     client::Txn txn;
@@ -247,6 +250,11 @@ Future<Done> ObtainShares(const Context& context, model::ClusterView* view, AppI
     }
     if (!written.ok()) co_return written.status();
     view->Apply(key, &value, 0, model::ClusterView::From::kUnordered).IgnoreError();
+    // A wildcard needs a share of each name around it, and lacks one at a time.
+    if (share.resource.kind == model::ResourceId::Kind::kDomain) {
+      for (model::Share& next : MissingShares(*view, app, resources))
+        missing.push_back(std::move(next));
+    }
     if (share.owner == app) continue;
     context.Report(
         DataNotice{DataNotice::Kind::kShared, ResourceText(share.resource), share.owner.str()});

@@ -8,6 +8,7 @@
 #include "base/atomic_file.h"
 #include "base/files.h"
 #include "base/try.h"
+#include "cluster/agent/network/host_links.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/digest.h"
 #include "cluster/targets/definition.h"
@@ -77,6 +78,19 @@ class OpenedValues {
   absl::Status status_;
 };
 
+// A container on a bridge of the engine reaches its own host from an address of that bridge.
+std::set<std::string> LocalSources() {
+  constexpr size_t kBridgeNameLength = 15;  // "br-" and a part of the network's id.
+  std::set<std::string> sources;
+  for (const agent::HostLink& link : agent::HostLinks()) {
+    sources.insert(link.address.Text());
+    if (link.name == "docker0" ||
+        (link.name.starts_with("br-") && link.name.size() == kBridgeNameLength))
+      sources.insert(net::Subnet::Around(link.address, link.prefix).Text());
+  }
+  return sources;
+}
+
 absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& plan,
                                        const HostProxy::Options& options, haproxy::Memory* memory) {
   if (plan.routes.empty()) {
@@ -92,6 +106,7 @@ absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& pla
   } else {
     desired.setting = plan.setting;
   }
+  if (!desired.setting.trusted_proxies.empty()) desired.own_addresses.merge(LocalSources());
   for (const auto& [record, servers, canaries, own, probe_ids] : plan.routes) {
     haproxy::Backend backend{record.spec, !record.users_digest.empty(), servers};
     if (record.for_hosts) {

@@ -47,12 +47,12 @@ TEST(WildcardTest, ItGetsNoPathOfANameThatHasARoute) {
                           Pair("b.a.example/api/", "spare_1")));
 }
 
-TEST(WildcardTest, OnlyAUsersCertificateAlsoServesTheRoutesBelowIt) {
+TEST(WildcardTest, ItsCertificateServesTheRoutesBelowItOnceItIsIssued) {
   View view;
   view.Store({"*.a.example"}, model::Certificate());
   EXPECT_EQ(CertificateNameFor(view, "b.a.example"), "b.a.example");
   EXPECT_EQ(CertificateNameFor(view, "*.a.example"), "*.a.example");
-  view.Store({"*.a.example"}, model::Certificate{.source = model::Certificate::Source::kUser});
+  view.Store({"*.a.example"}, model::Certificate{.for_hosts = model::SealedValue()});
   EXPECT_EQ(CertificateNameFor(view, "b.a.example"), "*.a.example");
   EXPECT_EQ(CertificateNameFor(view, "*.b.a.example"), "*.b.a.example");
 }

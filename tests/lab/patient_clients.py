@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable
 from functools import partial
 
-BUSY_SECONDS = 25
+BUSY_SECONDS = 30
 UPGRADE = ("GET / HTTP/1.1\r\nHost: {}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
            "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: a2VlbHNvbiBrZWVsc29uIQ==\r\n\r\n")
 

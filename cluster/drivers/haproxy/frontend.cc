@@ -70,7 +70,8 @@ constexpr char kRouteKey[] = R"(  http-request set-var(req.path) path,url_dec,co
 constexpr char kAccessLog[] = R"(  log fd@3 len 2048 format raw local0
   option dontlognull
   http-request set-var(txn.agent) req.fhdr(user-agent),bytes(0,256)
-  log-format '%[var(txn.key),map_beg(@DIR@/owners.map)] %[date(0,us)] %ci %ST %B %Ta %HM %[var(txn.scheme)]://%[var(txn.host)]%HPO %HV %{+Q,+E}[var(txn.agent)]'
+  http-request set-var(txn.owner) var(txn.key),map_beg(@DIR@/owners.map)
+  log-format '%[var(txn.owner)] %[date(0,us)] %ci %ST %B %Ta %HM %[var(txn.scheme)]://%[var(txn.host)]%HPO %HV %{+Q,+E}[var(txn.agent)]'
 )";
 
 // Only requests without an effect are repeated.

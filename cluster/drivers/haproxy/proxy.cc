@@ -143,19 +143,25 @@ std::optional<FailedUpdate> UpdateProgram(const Desired& desired, const Layout& 
 
 using Backends = std::map<std::string, ServerStates>;
 
-std::set<std::string> SilentAddresses(const Desired& desired, const Backends& present,
-                                      SilenceWatch& watch) {
-  std::map<std::string, SilenceWatch::Target> targets;
-  for (const Backend& backend : desired.backends) {
-    for (const Server& server : backend.servers) targets[server.address] = {server.port};
-  }
+ReplacedProcesses::Targets BusyTargetsIn(const Backends& present) {
+  ReplacedProcesses::Targets targets;
   for (const auto& [backend, servers] : present) {
     for (const auto& [name, state] : servers) {
       if (state.open > 0 && state.port != 0) targets[state.address] = {state.port, true};
     }
   }
+  return targets;
+}
+
+std::set<std::string> SilentAddresses(const Desired& desired, const Backends& present,
+                                      Memory& memory) {
+  ReplacedProcesses::Targets targets = BusyTargetsIn(present);
+  targets.merge(memory.replaced.BusyTargets());
+  for (const Backend& backend : desired.backends) {
+    for (const Server& server : backend.servers) targets.insert({server.address, {server.port}});
+  }
   const auto uptime = std::chrono::steady_clock::now().time_since_epoch();
-  return watch.Poll(targets, absl::UnixEpoch() + absl::FromChrono(uptime));
+  return memory.silence.Poll(targets, absl::UnixEpoch() + absl::FromChrono(uptime));
 }
 
 // A silent server is taken out first, so that no request is repeated on it.
@@ -191,22 +197,27 @@ absl::StatusOr<Traffic> Change(const Desired& desired, const Site& site,
   const Layout layout = LayOut(desired, assigned, static_cast<size_t>(spares));
   absl::Status status;
   const bool needs_reload = FrameId(layout, site) != frame;
+  const auto reloaded = [&] {
+    memory.replaced.Add(process, BusyTargetsIn(servers));
+    return Traffic();
+  };
   if (is_outdated) {
     if (!failed || absl::Now() >= failed->retry_at)
       failed = UpdateProgram(desired, layout, site, process);
-    if (!failed) return Traffic();
+    if (!failed) return reloaded();
     if (needs_reload) status = absl::FailedPreconditionError(failed->message);
   } else if (needs_reload) {
     status = Load(desired, layout, site, process);
-    if (status.ok()) return Traffic();
+    if (status.ok()) return reloaded();
   }
   // After a failed reload, the running process must still follow the containers.
   Traffic traffic;
   for (const auto& [name, backend] : layout.backends) {
     if (backend != nullptr) traffic[backend->route.name()] = servers[name];
   }
-  const std::set<std::string> silent = SilentAddresses(desired, servers, memory.silence);
+  const std::set<std::string> silent = SilentAddresses(desired, servers, memory);
   status.Update(FollowContainers(runtime, layout, servers, silent));
+  memory.replaced.EndConnectionsTo(silent);
   for (const auto& [file, map] : layout.maps) status.Update(runtime.SetMap(file, map));
   status.Update(runtime.SetCertificates(layout, desired));
   KEELSON_TRY(status);

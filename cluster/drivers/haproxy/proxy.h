@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "absl/time/time.h"
+#include "cluster/drivers/haproxy/replaced_processes.h"
 #include "cluster/drivers/haproxy/runtime.h"
 #include "cluster/drivers/haproxy/silence_watch.h"
 
@@ -23,6 +24,7 @@ struct FailedUpdate {
 struct Memory {
   std::optional<FailedUpdate> failed_update = {};
   SilenceWatch silence = {};
+  ReplacedProcesses replaced = {};
 };
 
 // Without a backend, it stops the process and deletes `directory`.

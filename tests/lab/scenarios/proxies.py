@@ -59,7 +59,7 @@ def require_front_names_client(lab: Lab, port: int) -> None:
 
 def require_headers_of_trusted_only(lab: Lab) -> None:
     office, chain = "https://office.test/", f"X-Forwarded-For: 192.0.2.1, {VISITOR}, 10.99.0.14"
-    lab.kvctl("ingress", "set", "--trusted-proxies", f"{BALANCER},10.99.0.8/29,10.192.0.0/10")
+    lab.kvctl("ingress", "set", "--trusted-proxies", f"{BALANCER},10.99.0.8/29,10.192.0.0/10,172.16.0.0/12")
     require_front_names_client(lab, 443)
     require_page(lab, office, {"x-forwarded-for": VISITOR, "x-real-ip": VISITOR}, *sends(chain))
     require_page(lab, office, {"x-forwarded-for": "2001:db8::1"}, "--data", "x", *sends("X-Forwarded-For: 2001:db8::1"))
@@ -69,6 +69,9 @@ def require_headers_of_trusted_only(lab: Lab) -> None:
     require_page(lab, "http://shop.test/", {"status": 308}, *sends("X-Forwarded-Proto: https", source=VISITOR))
     from_host = visit(lab["h2"], lab["h1"], "http://shop.test/", "-H", "X-Forwarded-Proto: https")
     require(from_host["status"] == 308, f"a range has made a host of the cluster a trusted proxy: {from_host}")
+    from_bridge = lab["h1"].run("curl", "-s", "-w", "%{http_code}", "--interface", "172.17.0.1", "-H", "Host: shop.test",
+                                "-H", "X-Forwarded-Proto: https", f"http://{lab['h1'].address}/").stdout
+    require(from_bridge == "308", f"a range has made the engine's bridge a trusted proxy: {from_bridge}")
     lab.kvctl("ingress", "set", "--client-header", "CF-Connecting-IP")
     require_page(lab, office, {"status": 403}, *sends(chain))
     require_page(lab, office, {"x-forwarded-for": VISITOR}, *sends(f"CF-Connecting-IP: {VISITOR}"))
@@ -162,7 +165,7 @@ def require_access_log(lab: Lab, shop: Project) -> None:
 
 
 def require_owners(lab: Lab, shop: Project) -> None:
-    guest = Project(lab, "guest", '  web: {image: "${IMAGE}", x-ports: [{host: bob.shop.test, redirect: shop.test}]}\n',
+    guest = Project(lab, "guest", '  web: {image: "${IMAGE}", scale: 0, x-ports: [{host: bob.shop.test, redirect: shop.test}]}\n',
                     IMAGE=shop.inspect(shop.the("web"))["Config"]["Image"])
     with authentication(lab, "guest") as people:
         refused = people["dan"].kvctl("up", "--file", guest.directory / "compose.yaml")
@@ -172,6 +175,13 @@ def require_owners(lab: Lab, shop: Project) -> None:
         lab.kvctl("role", "grant-app", "leas", "shop", "look")
         wait_until("a viewer reads the log", lambda: "/cart" in people["lea"].kvctl(
             "logs", "-p", "shop", "--access").stdout, 60, 1)
+    guest.write("compose.yaml", (guest.directory / "compose.yaml").read_text().replace("bob.shop.test", '"*.a.test"'))
+    for name in ("one", "two"):
+        Project(lab, name, f'  web: {{image: "{guest.variables["IMAGE"]}", scale: 0, '
+                f"x-ports: [{{host: {name}.a.test, redirect: shop.test}}]}}\n").up()
+    guest.up()
+    shared = sorted(one["owner"] for one in lab.json("share", "ls")["shares"])
+    require(shared == ["one", "two"], f"an admin's wildcard has the shares of {shared}")
     lab.kvctl("ingress", "set", "--access-log=false")
     require_page(lab, "https://shop.test/unlogged", {"status": 200})
     require("switched off" in shop.kvctl("logs", "--access", check=False).stderr, "`logs` does not say why it has no lines")
@@ -226,17 +236,21 @@ def require_short_waits(lab: Lab) -> str:
     echo_project(lab, "shop", {"web": 'x-ports: [shop.test:8000/http], deploy: {mode: global}',
                                "doomed": f'x-ports: [doomed.test:8000/http], {on("h2")}',
                                "slow": f'x-ports: [slow.test:8000/http], {on("h3")}'}).up()
-    clients = lab.user.start_module("patient_clients", lab["h1"].address)
+    groups = [lab.user.start_module("patient_clients", lab["h1"].address)]
     try:
+        lab.kvctl("ingress", "set", "--access-log=false")  # The reload leaves the first group to a replaced process.
+        groups.append(lab.user.start_module("patient_clients", lab["h1"].address))
         lab["h3"].kill("kvagent")  # Its host counts as lost too, but its containers still respond.
         lab["h2"].power_off()
         wait_until("the hosts are lost", lambda: lab.ready_hosts() == ["h1"], 120, 1)
     finally:
-        clients.send_signal(signal.SIGTERM)
-        report = json.loads(clients.communicate(timeout=120)[0])
-    require(max(report["longest"].values()) <= 15, f"the clients have waited for {report['longest']} seconds")
-    require(report["statuses"] == {"response": 200, "upload": 200, "websocket": 200}, f"a slow container: {report}")
-    return f"waits of {report['longest']} s"
+        for clients in groups:
+            clients.send_signal(signal.SIGTERM)
+        reports = [json.loads(clients.communicate(timeout=120)[0]) for clients in groups]
+    for report in reports:
+        require(max(report["longest"].values()) <= 15, f"the clients have waited too long: {reports}")
+        require(report["statuses"] == {"response": 200, "upload": 200, "websocket": 200}, f"a slow container: {report}")
+    return f"waits of up to {max(max(one['longest'].values()) for one in reports)} s"
 
 
 @scenario("route-lost-host", "no request waits for more than 15 s for a host without power, and slow containers keep theirs")

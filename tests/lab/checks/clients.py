@@ -63,7 +63,7 @@ def ipv6_of(host: Host) -> str:
     return f"2001:db8::{socket.inet_aton(host.address)[3]}"
 
 
-@check("outside-client", "a container sees the address of a client through every host", calm=True)
+@check("outside-client", "a container sees the address of a client through every host")
 @check("outside-client-unstable", "the same on a current engine", engines=(UNSTABLE,) * 3)
 def outsiders_keep_their_address(lab: Lab, _: int) -> str:
     project = start_servers(lab)

@@ -66,7 +66,7 @@ networks:
 """
 
 
-@check("names-beside-subnet", "a container that is also in a network with a subnet sees no name of another project", calm=True)
+@check("names-beside-subnet", "a container that is also in a network with a subnet sees no name of another project")
 def engine_names_stay_apart(lab: Lab, _: int) -> str:
     host, stranger, own = lab["h1"], Project(lab, "stranger", STRANGER), Project(lab, "twofold", IN_BOTH)
     stranger.up()

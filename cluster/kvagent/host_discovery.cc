@@ -11,6 +11,7 @@
 #include "cluster/discovery/dns_state.h"
 #include "cluster/discovery/guests.h"
 #include "cluster/discovery/network_plugin.h"
+#include "cluster/model/compose_feature.h"
 #include "cluster/model/confinement.h"
 #include "cluster/net/dns/dns_redirect.h"
 #include "cluster/net/links/interfaces.h"
@@ -75,6 +76,7 @@ void HostDiscovery::Start() {
   host_.SetFeature(model::kRegistryFeature, absl::OkStatus());
   host_.SetFeature(model::kConfinementFeature, absl::OkStatus());
   host_.SetFeature(model::kImageMountsFeature, absl::OkStatus());
+  host_.SetFeature(model::kComposeLifecycleFeature, absl::OkStatus());
   if (const absl::Status served = ServePlugin(); !served.ok())
     events_.log.Warn("can't serve Docker's network driver", served);
   foreign_.Start();

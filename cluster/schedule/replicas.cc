@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "cluster/model/compose_feature.h"
 #include "cluster/schedule/best_task.h"
 #include "cluster/schedule/canary.h"
 #include "cluster/schedule/misplaced.h"
@@ -299,6 +300,8 @@ class ServiceReplicas {
     const auto required = placer_.RequiredHost(input_.table, service_, index, input_.desired);
     const Placer::Choice choice = placer_.Choose(*service_.plan, slot, avoid_, required);
     if (!choice.host) return;
+    const auto& info = input_.cluster.hosts().at(*choice.host).info;
+    if (!info || !info->features.contains(model::kComposeLifecycleFeature)) return;
     PutAllocation put = placer_.Place(*service_.plan, service_.hashes, slot, choice);
     put.allocation.stopped = put.allocation.create_stopped = true;
     result_.decision.actions.push_back({std::move(put), Cause::kEmptySlot});

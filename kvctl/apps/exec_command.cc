@@ -1,5 +1,6 @@
 // exec: run a program in a container, on any host.
 
+#include "absl/strings/str_cat.h"
 #include "base/try.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/project_flags.h"
@@ -24,6 +25,12 @@ absl::StatusOr<int> Exec(Session& session) {
       container,
       control::FindRunningContainer(session.context(), service, SlotOfIndex(flags)).Get());
   const control::TaskLocation& task = container.task;
+  // Scripts use kvctl's own `exec` to test whether a service runs.
+  if (!invocation.is_compose() && task.slot.service != service) {
+    return control::Refused(absl::NotFoundError(
+        absl::StrCat("service \"", service.name, "\" is not running; `kvctl exec ",
+                     task.slot.service.name, "` enters its job")));
+  }
   const api::ProgramOptions options{.container = task.container,
                                     .words = words,
                                     .terminal = WantsTerminal(invocation),

@@ -2,7 +2,10 @@
 #include <ostream>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/try.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/model/compose_feature.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/job_request.h"
 #include "kvctl/apps/project_flags.h"
@@ -46,6 +49,19 @@ absl::StatusOr<int> AttachToJob(Session& session, const control::JobRequest& req
   return AttachStreams(session.invocation(), *program, terminal);
 }
 
+// Any agent may become the scheduler, and an older one would keep the job.
+absl::Status CheckAutoRemoval(const Session& session, const model::AppId& app) {
+  KEELSON_TRY_VALUE(view, control::ReadCluster(session.context(), app).Get());
+  for (const auto& [name, host] : view.hosts()) {
+    if (!host.live || !host.info || host.info->features.contains(model::kComposeLifecycleFeature))
+      continue;
+    return control::Refused(absl::FailedPreconditionError(
+        absl::StrCat("--rm: the agent of ", name,
+                     " is too old to remove a detached job; run `kvctl upgrade`, or omit --rm")));
+  }
+  return absl::OkStatus();
+}
+
 ExitCode RunRemove(Invocation& invocation) {
   KVCTL_PARSE_VALUE(invocation, app, ProjectName(invocation));
   const Session session(invocation);
@@ -72,6 +88,8 @@ absl::StatusOr<int> RunJob(Session& session) {
   KEELSON_TRY_VALUE(command, ProgramWords(invocation));
   KEELSON_TRY_VALUE(request,
                     PrepareJobRequest(session, invocation.arguments()[0], std::move(command)));
+  if (invocation.is_compose() && request.mode == JobMode::kDetached && !request.keep)
+    KEELSON_TRY(CheckAutoRemoval(session, request.service.app));
   KEELSON_TRY_VALUE(job, control::StartJob(session.context(), request).Get());
   if (request.mode != JobMode::kDetached) {
     const auto code = AttachToJob(session, request, job);

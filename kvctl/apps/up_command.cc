@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_join.h"
 #include "base/try.h"
+#include "cluster/control/application_store.h"
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/images/images.h"
 #include "cluster/control/waits/container_waits.h"
@@ -100,6 +101,28 @@ absl::Status RenewAnonymousVolumes(Session& session, control::DeployRequest requ
       .status();
 }
 
+// Here, too, a first deployment precedes the removal. It keeps the volumes' former definitions.
+absl::Status RecreateChangedVolumes(Session& session, control::DeployRequest request) {
+  const control::Context& context = session.context();
+  const model::ApplicationSpec application = request.package.application;
+  KEELSON_TRY_VALUE(stored, control::ReadApplication(context, application.name).Get());
+  if (stored.DesiredRelease() == nullptr) return absl::OkStatus();
+  model::VolumeSpecs& volumes = request.package.application.volumes;
+  for (const auto& [name, before] : stored.DesiredRelease()->application.volumes) {
+    const auto now = volumes.find(name);
+    if (now == volumes.end() || before.external || now->second.external) continue;
+    now->second.labels = before.labels;
+    now->second.driver = before.driver;
+    now->second.driver_opts = before.driver_opts;
+  }
+  if (volumes == application.volumes) return absl::OkStatus();
+  auto selected = control::SelectedServices(application, request.services, request.scope);
+  request.start = request.create = false;
+  KEELSON_TRY(control::Deploy(context, std::move(request)).Get().status());
+  return Await(session, control::RemoveRedefinedVolumes(context, application, std::move(selected)))
+      .status();
+}
+
 // As in Docker Compose, a service whose container has exited runs again.
 absl::Status PrepareDeployment(Session& session, const control::DeployRequest& request,
                                bool reruns) {
@@ -109,11 +132,7 @@ absl::Status PrepareDeployment(Session& session, const control::DeployRequest& r
   }
   const Invocation& invocation = session.invocation();
   if (invocation.is_compose() && invocation.flags().IsOn("yes") && !request.scope.keep_deployed) {
-    const model::ApplicationSpec& application = request.package.application;
-    auto selected = control::SelectedServices(application, request.services, request.scope);
-    KEELSON_TRY(Await(session, control::RemoveRedefinedVolumes(session.context(), application,
-                                                               std::move(selected)))
-                    .status());
+    KEELSON_TRY(RecreateChangedVolumes(session, request));
   }
   const bool renews = invocation.flags().IsOn("renew-anon-volumes");
   return renews ? RenewAnonymousVolumes(session, request) : absl::OkStatus();

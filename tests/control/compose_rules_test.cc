@@ -136,12 +136,18 @@ TEST_F(ComposeRulesTest, ContainersHaveTheLabelsOfDockerCompose) {
   EXPECT_EQ(LabelOf(job, "container-number"), "");
 }
 
-TEST_F(ComposeRulesTest, OnlyServicesThatAreDeployedTogetherConflictOverAContainerName) {
+TEST_F(ComposeRulesTest, DockerComposeCannotTakeAContainerWithDataForItsOwn) {
+  Up(Shop(R"("db":{"image":"good:1","volumes":[{"type":"volume","target":"/rows"}]})"));
+  EXPECT_EQ(LabelOf("shop-db-1", "config-hash"), "");
+}
+
+TEST_F(ComposeRulesTest, OnlyServicesThatAreBothDeployedConflictOverAContainerName) {
   const auto twins = Shop(
       R"("a":{"image":"good:1","container_name":"x"},"b":{"image":"good:1","container_name":"x"})");
   EXPECT_THAT(RefusalOf({.package = twins}), HasSubstr(R"(container name "x" is already in use)"));
   EXPECT_EQ(Finish(Deploy(context_, {.package = twins, .services = {"b"}})),
             RolloutOutcome::kSucceeded);
+  EXPECT_THAT(RefusalOf({.package = twins, .services = {"a"}}), HasSubstr("in use by services.b"));
 }
 
 TEST_F(ComposeRulesTest, AStartIntervalNeedsAStartPeriod) {

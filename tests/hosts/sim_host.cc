@@ -8,6 +8,7 @@
 #include "base/view.h"
 #include "client/keelson/internal/core.h"
 #include "cluster/discovery/index_keeper.h"
+#include "cluster/model/compose_feature.h"
 #include "cluster/model/registry_records.h"
 #include "cluster/net/process/watchdog.h"
 #include "tests/hosts/fake_trees.h"
@@ -214,6 +215,7 @@ void SimHost::StartAgent() {
       agent->host.SetFeature(model::kRegistryFeature, absl::OkStatus());
       agent->index->Start();
     }
+    agent->host.SetFeature(model::kComposeLifecycleFeature, absl::OkStatus());
     agent->trash.Start();
     agent->host.Start();
     agent->host.SetNetworkReport({});

@@ -45,8 +45,12 @@ engine::Labels LabelsOf(const model::Allocation& allocation) {
                            {engine::kServiceLabel, allocation.service()},
                            {engine::kNumberLabel, absl::StrCat(ContainerNumberOf(allocation))}};
   labels[engine::kOneOffLabel] = allocation.is_job() ? "True" : "False";
-  labels[engine::kConfigHashLabel] = model::ConfigHash(
-      *allocation.spec, {.networks = allocation.networks, .volumes = allocation.volumes});
+  // Docker Compose acts on the containers with this label. Its `down --volumes` on this host could
+  // delete data past the trash, unless a container that it ignores keeps the volume in use.
+  if (model::DataOf(allocation).empty()) {
+    labels[engine::kConfigHashLabel] = model::ConfigHash(
+        *allocation.spec, {.networks = allocation.networks, .volumes = allocation.volumes});
+  }
   // As in Docker Compose, a job belongs to the service that it was made from, and is no replica.
   if (allocation.is_job()) {
     labels[engine::kServiceLabel] =

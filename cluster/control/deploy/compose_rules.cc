@@ -1,7 +1,5 @@
 #include "cluster/control/deploy/compose_rules.h"
 
-#include <map>
-
 #include "absl/strings/str_cat.h"
 
 namespace keelson::control {
@@ -20,14 +18,15 @@ bool HasSameHealthcheck(const model::Release* current, const std::string& name,
 absl::Status CheckComposeRules(const model::ApplicationSpec& application,
                                const std::set<std::string>& selected,
                                const model::Release* current) {
-  std::map<std::string, std::string> owners;
   for (const auto& [name, spec] : application.services) {
     if (!selected.contains(name)) continue;
-    const auto [owner, is_first] = owners.emplace(spec->container_name, name);
-    if (!is_first && !spec->container_name.empty()) {
+    for (const auto& [other, rival] : application.services) {
+      if (spec->container_name.empty() || other == name ||
+          rival->container_name != spec->container_name)
+        continue;
       return absl::InvalidArgumentError(
           absl::StrCat("services.", name, ": container name \"", spec->container_name,
-                       "\" is already in use by services.", owner->second, "; rename one of them"));
+                       "\" is already in use by services.", other, "; rename one of them"));
     }
     const auto& check = spec->healthcheck;
     if (check && !check->disable && check->start_interval && !check->start_period &&

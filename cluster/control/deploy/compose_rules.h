@@ -9,9 +9,9 @@
 
 namespace keelson::control {
 
-// Fails if two of `selected` have the same `container_name`, or if one has a `start_interval`
-// without a `start_period`. The second rule spares a health check that `current` already has.
-// `current` may be null.
+// Fails if one of `selected` has the `container_name` of another service of the release, or a
+// `start_interval` without a `start_period`. The second rule spares a health check that `current`
+// already has. `current` may be null.
 absl::Status CheckComposeRules(const model::ApplicationSpec& application,
                                const std::set<std::string>& selected,
                                const model::Release* current);

@@ -1,6 +1,7 @@
 """What scripts for Docker Compose look for: its lines for containers, its messages, and its objects."""
 
 from lab.check import check
+from lab.checks.compose_flags import ABSENT_IMAGE
 from lab.checks.retries import compose
 from lab.cluster import Lab
 from lab.commands import require, wait_until
@@ -18,7 +19,7 @@ HOOKS = """
 """
 
 OBJECTS = f"""
-  db: {{<<: *base, {on("h1")}, network_mode: bridge, volumes: ["rows:/rows"]}}
+  db: {{<<: *base, {on("h1")}, network_mode: bridge, volumes: ["rows:/rows"], image: "${{IMAGE:-demo:1}}"}}
   web: {{<<: *base, {on("h2")}, network_mode: bridge, links: ["db:database"]}}
 volumes: {{rows: {{labels: {{kind: "${{KIND}}"}}}}}}
 """
@@ -85,7 +86,10 @@ def objects_behave_as_under_compose(lab: Lab, _: int) -> str:
     expect(project, "up -d --remove-orphans")
     wait_until("the jobs are gone", lambda: "-run-" not in expect(project, "ps -a"), 20)
     expect(project, "exec db ls /rows", "old")
-    project.set(KIND="newer")
+    project.set(KIND="newer", IMAGE=ABSENT_IMAGE)
+    expect(project, "up -d -y", code=1)
+    expect(project, "exec db ls /rows", "old")
+    project.set(IMAGE="demo:1")
     expect(project, "up -d -y", "trash")
     require("old" not in expect(project, "exec db ls /rows"), "the volume was not recreated")
     require("newer" in lab["h1"].docker("volume", "inspect", "linked_rows"), "the volume lacks its label")

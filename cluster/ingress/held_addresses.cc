@@ -25,7 +25,7 @@ struct DeviceAddress {
   std::string device;
   std::string address;
   net::Subnet subnet;
-  bool has_arp = false;
+  bool has_arp = false;  // And a carrier.
 };
 
 std::vector<DeviceAddress> DeviceAddresses() {
@@ -41,7 +41,7 @@ std::vector<DeviceAddress> DeviceAddresses() {
     const std::string label = one->ifa_name;
     found.push_back({label.substr(0, label.find(':')), address.Text(),
                      net::Subnet::Around(address, std::popcount(bits_of(one->ifa_netmask))),
-                     (one->ifa_flags & (IFF_NOARP | IFF_LOOPBACK)) == 0});
+                     (one->ifa_flags & (IFF_NOARP | IFF_LOOPBACK | IFF_RUNNING)) == IFF_RUNNING});
   }
   freeifaddrs(all);
   return found;
@@ -109,7 +109,7 @@ absl::StatusOr<std::string> HeldAddresses::DeviceFor(const std::string& address,
       return own.device;
   }
   return absl::FailedPreconditionError(
-      "none of the host's networks has that address; in a cloud, use --command");
+      "none of the host's networks has that address and a working link; in a cloud, use --command");
 }
 
 absl::Status HeldAddresses::ReconcileOne(const std::string& address, const Wanted& wanted,

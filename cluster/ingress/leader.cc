@@ -108,6 +108,9 @@ Attempt Leader::AttemptFor(const std::string& name, const agent::Leadership& lea
   if (const auto* const stored = view.records().Find<model::Certificate>({name}))
     attempt.record = *stored;
   attempt.setting = SettingForRenewal(IngressSettingOf(view), attempt.record, context_.now());
+  const auto* const served =
+      view.records().Find<model::Certificate>({CertificateNameFor(view, name)});
+  attempt.is_served = served != nullptr && served->for_hosts;
   attempt.binding = SecretOf(view, model::Issuer::kBindingPrefix + attempt.setting.acme_url);
   const std::string key = model::KeyFor<model::Certificate>({name});
   attempt.save = [key, leader,

@@ -100,8 +100,10 @@ absl::Status ProbeName(const TestChallenge& challenge, const ProbedHosts& hosts,
                    ", which redirects the challenge to a server that does "
                    "not respond; let it pass /.well-known/acme-challenge/ to port 80 of the hosts");
     if (response->body != absl::StrCat(challenge.token, ".", challenge.thumbprint))
-      return fault(" points to ", address, ", where another server responds with ",
-                   response->status, "; correct the DNS record");
+      return fault(
+          " points to ", address, ", where another server responds with ", response->status,
+          response->status >= 500 ? "; if that is a load balancer, it does not reach the hosts yet"
+                                  : "; correct the DNS record");
     reached = true;
   }
   return reached ? absl::OkStatus() : silence;

@@ -72,9 +72,13 @@ absl::StatusOr<std::optional<std::string>> ChooseChallenge(const Attempt& attemp
   }
   // The CA may not see the zone, such as an internal one, so every second order tries HTTP.
   const bool is_second = (record.orders + (record.order ? 0 : 1)) % 2 == 0;
-  if (text_record && (!is_second || !Probe(attempt).ok())) return text_record;
-  // The probe can be wrong, so it never delays a renewal.
-  if (attempt.setting.probe && !record.order && !record.for_hosts) KEELSON_TRY(Probe(attempt));
+  if (text_record && !is_second) return text_record;
+  // The probe can be wrong, so it has no say in a renewal.
+  if (attempt.setting.probe && !attempt.is_served && (text_record || !record.order)) {
+    const absl::Status probed = Probe(attempt);
+    if (!probed.ok() && text_record) return text_record;
+    KEELSON_TRY(probed);
+  }
   return std::optional<std::string>();
 }
 
@@ -115,7 +119,9 @@ absl::StatusOr<std::string> RunOrder(const client::Kv& kv, web::Acme& acme,
   if (!record.order) KEELSON_TRY(BeginOrder(kv, acme, attempt));
   KEELSON_TRY_VALUE(key, OpenKey(kv, record.for_managers.value_or(model::SealedValue())));
   const auto chain = acme.Complete(record.order.value_or(""), key.RequestFor(attempt.name), dns);
-  if (absl::IsFailedPrecondition(chain.status())) record.order.reset();
+  if (absl::IsFailedPrecondition(chain.status()) ||
+      (!chain.ok() && HasStuckOrder(record, attempt.now())))
+    record.order.reset();
   record.retry_at = attempt.now() + (record.order ? kServerPause : PauseAfterOrder(record.orders));
   KEELSON_TRY(chain.status());
   return *chain + "\n" + key.Pem();
@@ -141,7 +147,7 @@ absl::StatusOr<std::string> Issue(const client::Kv& kv, Attempt& attempt) {
   auto pem = RunOrder(kv, acme, text_record ? &by_dns : nullptr, attempt);
   record.retry_at = std::max(record.retry_at, absl::ToUnixMillis(acme.retry_at()));
   if (!absl::IsFailedPrecondition(pem.status())) return pem;
-  if (!text_record && record.for_hosts && attempt.setting.probe) hint = Probe(attempt);
+  if (!text_record && attempt.is_served && attempt.setting.probe) hint = Probe(attempt);
   if (hint.ok()) return pem;
   return absl::FailedPreconditionError(absl::StrCat(pem.status().message(), "; ", hint.message()));
 }
@@ -172,7 +178,6 @@ absl::Status Obtain(const client::Kv& kv, Attempt attempt) {
     record.order.reset();
     record.orders = record.retry_at = 0;
   }
-  if (HasStuckOrder(record, attempt.now())) record.order.reset();
   if (record.order && !record.order_since) record.order_since = attempt.now();
   absl::Status status = IssueAndStore(kv, attempt);
   return status.ok() ? status : RecordFailure(std::move(attempt), status);

@@ -18,6 +18,7 @@ struct Attempt {
   model::Issuer issuer = {};
   model::IngressSetting setting = {};  // As SettingForRenewal returns it.
   std::optional<model::Issuer> binding = {};
+  bool is_served = false;  // The name has a certificate, which may be a wildcard.
   ProbedHosts hosts = {};
   Zones zones = {};
   std::function<model::Millis()> now = {};

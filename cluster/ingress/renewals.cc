@@ -56,7 +56,9 @@ int64_t CredentialsRevision(const model::ClusterView& view) {
 
 model::IngressSetting SettingForRenewal(model::IngressSetting setting, const Certificate& record,
                                         model::Millis now) {
-  const bool is_asked_for = record.renew && record.order_server == setting.acme_url;
+  // A request that the present CA keeps refusing must not let the certificate expire.
+  const bool is_asked_for = record.renew && record.order_server == setting.acme_url &&
+                            !(record.error && now >= record.renews());
   if (!StaysWithItsCa(record, setting.acme_url, now) || is_asked_for) return setting;
   setting.acme_url = record.acme_url;
   setting.acme_ca = setting.former_cas[record.acme_url];

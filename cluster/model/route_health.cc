@@ -135,8 +135,10 @@ std::string CertificateNameFor(const ClusterView& view, const std::string& host)
   const std::string wildcard = WildcardOver(host);
   const auto* const wider = view.records().Find<Certificate>({wildcard});
   if (wider == nullptr || !wider->for_hosts) return host;
-  const bool lasts_longer = own == nullptr || wider->expires >= own->expires;
-  return wider->source == Certificate::Source::kUser || lasts_longer ? wildcard : host;
+  if (wider->source == Certificate::Source::kUser || own == nullptr) return wildcard;
+  // The other CA may be a staging server.
+  if (own->acme_url != wider->acme_url && own->expires > wider->begins) return host;
+  return wider->expires >= own->expires ? wildcard : host;
 }
 
 const PortClaim* ClaimOfWebPorts(const ClusterView& view) {

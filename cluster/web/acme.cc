@@ -64,14 +64,17 @@ std::string DnsValueOf(const JsonValue& challenge, const Key& account) {
 }  // namespace
 
 absl::StatusOr<Response> Acme::Send(const std::string& url, std::optional<std::string> body) {
+  const bool has_body = body.has_value();
   auto response = fetch_({url, std::move(body), "application/jose+json", server_.ca});
   if (!response.ok()) {
     return absl::UnavailableError(
         absl::StrCat("cannot reach ", server_.directory, ": ", response.status().message()));
   }
   if (response->headers.contains("replay-nonce")) nonce_ = response->headers["replay-nonce"];
-  retry_at_ =
-      std::min(RetryTime(response->headers["retry-after"]), absl::Now() + absl::Hours(7 * 24));
+  // Some servers ask for a day while they process an order, which they complete in seconds.
+  const bool is_poll = has_body && response->status < 300;
+  retry_at_ = std::min(RetryTime(response->headers["retry-after"]),
+                       absl::Now() + (is_poll ? absl::Seconds(10) : absl::Hours(7 * 24)));
   return response;
 }
 
@@ -137,7 +140,9 @@ absl::Status Acme::LogIn() {
   if (response->status != 200 || !server_.email ||
       absl::StrContains(response->body, *server_.email))
     return absl::OkStatus();
-  return Post(*account_, update).status();
+  // The account works with its former contact, so a refusal must not stop the renewals.
+  Post(*account_, update).IgnoreError();
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> Acme::Order(const std::string& name,
@@ -227,6 +232,8 @@ absl::StatusOr<std::string> Acme::Poll(const std::string& order, const std::stri
 absl::StatusOr<std::string> Acme::Complete(const std::string& order, const std::string& request,
                                            const DnsChallenge* dns) {
   auto chain = Poll(order, request, dns);
+  // The CA may still look for the record of an open order.
+  if (!chain.ok() && !absl::IsFailedPrecondition(chain.status())) return chain;
   for (const std::string& value : std::exchange(dns_values_, {})) {
     if (dns != nullptr) dns->withdraw(value);
   }

@@ -4,6 +4,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
 #include "tests/edge/view.h"
 
 namespace keelson::edge {
@@ -14,6 +15,7 @@ class AcmeTest : public ::testing::Test {
   AcmeTest() { EXPECT_EQ(acme_.LogIn(), absl::OkStatus()); }
 
   absl::StatusOr<web::Response> Respond(const web::Request& request) {
+    if (is_down_) return web::Response{503, headers_};
     std::string payload;
     const JsonValue body = ParseJson(request.body.value_or("{}")).value();
     absl::WebSafeBase64Unescape(body.TextOf("payload"), &payload);
@@ -21,7 +23,7 @@ class AcmeTest : public ::testing::Test {
     if (request.url == "/new" && absl::StrContains(payload, "taken"))
       return web::Response{.status = 409};
     if (request.url.starts_with("/challenge/")) pages_["/order"] = R"({"status":"valid"})";
-    return web::Response{200, {{"replay-nonce", "n"}, {"location", "/order"}}, pages_[request.url]};
+    return web::Response{200, headers_, pages_[request.url]};
   }
 
   std::map<std::string, std::string> pages_ = {
@@ -30,7 +32,9 @@ class AcmeTest : public ::testing::Test {
       {"/name", R"({"status":"pending","challenges":[
           {"type":"http-01","status":"pending","url":"/challenge/http","token":"t"},
           {"type":"dns-01","status":"pending","url":"/challenge/dns","token":"t"}]})"}};
+  std::map<std::string, std::string> headers_ = {{"replay-nonce", "n"}, {"location", "/order"}};
   std::vector<std::string> posts_;
+  bool is_down_ = false;
   web::Acme acme_{{"/directory"}, web::Key::Generate(), std::bind_front(&AcmeTest::Respond, this)};
 };
 
@@ -55,6 +59,26 @@ TEST_F(AcmeTest, HttpStandsInForAFailingDnsProvider) {
   EXPECT_EQ(acme_.Complete("/order", "", &dns).status(), absl::OkStatus());
   EXPECT_EQ(posts_.back(), "/challenge/http {}");
   EXPECT_EQ(withdrawn, 1);  // The provider may have added the record before it failed.
+}
+
+TEST_F(AcmeTest, TheRecordOfAnOpenOrderStays) {
+  int withdrawn = 0;
+  const auto publish = [this](const std::string&) {
+    is_down_ = true;
+    return absl::OkStatus();
+  };
+  const web::Acme::DnsChallenge dns{publish, [&](const std::string&) { ++withdrawn; }};
+  EXPECT_TRUE(absl::IsUnavailable(acme_.Complete("/order", "", &dns).status()));
+  EXPECT_EQ(withdrawn, 0);
+}
+
+TEST_F(AcmeTest, OnlyARefusalCanDelayAnOrderForLong) {
+  headers_["retry-after"] = "86400";
+  EXPECT_EQ(acme_.Order("a.example", std::nullopt).status(), absl::OkStatus());
+  EXPECT_LT(acme_.retry_at(), absl::Now() + absl::Minutes(1));
+  is_down_ = true;
+  EXPECT_FALSE(acme_.Order("a.example", std::nullopt).ok());
+  EXPECT_GT(acme_.retry_at(), absl::Now() + absl::Hours(23));
 }
 
 TEST_F(AcmeTest, ARenewalWindowMustEndAfterItsStart) {

@@ -45,6 +45,20 @@ TEST_F(RenewalsTest, AValidCertificateStaysWithItsCaUntilAUserAsks) {
   EXPECT_EQ(ServerOn(1), issued_.acme_url);
   issued_.order_server = kOtherCa;
   EXPECT_EQ(ServerOn(1), kOtherCa);
+  issued_.error = "the other CA refuses";
+  EXPECT_EQ(ServerOn(1), kOtherCa);
+  EXPECT_EQ(ServerOn(60), issued_.acme_url);
+}
+
+TEST_F(RenewalsTest, TheWildcardOfAnotherCaReplacesNoValidCertificate) {
+  view_.Store({kHost}, issued_);
+  model::Certificate wildcard = issued_;
+  wildcard.acme_url = kOtherCa;
+  wildcard.begins = kDay;
+  wildcard.expires = 91 * kDay;
+  view_.Store({kWildcard}, wildcard);
+  EXPECT_EQ(CertificateNameFor(view_, kHost), kHost);
+  EXPECT_THAT(DueOn(60), ElementsAre(kHost));
 }
 
 TEST_F(RenewalsTest, TheCertificateOfAStagingServerIsReplacedAtOnce) {

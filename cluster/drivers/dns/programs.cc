@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -36,13 +37,17 @@ class UpdatedZone final : public Zone {
     return Send(absl::StrCat("update delete ", name, ". TXT \"", text, "\"\n"));
   }
 
-  // A server applies one message atomically (RFC 2136, 3.7).
+  // A server applies one message atomically (RFC 2136, 3.7). It would silently ignore an address
+  // beside an alias (3.4.2.2).
   absl::Status SetAddresses(const std::string& name,
                             const std::set<std::string>& addresses) override {
-    std::string updates = absl::StrCat("update delete ", name, ". A\n");
+    std::string updates =
+        absl::StrCat("prereq nxrrset ", name, ". CNAME\nupdate delete ", name, ". A\n");
     for (const std::string& address : addresses)
       absl::StrAppend(&updates, "update add ", name, ". ", kRecordTtl, " A ", address, "\n");
-    return Send(updates);
+    absl::Status status = Send(updates);
+    if (!absl::StrContains(status.message(), "YXRRSET")) return status;
+    return absl::FailedPreconditionError(name + " has a CNAME record; remove that first");
   }
 
  private:

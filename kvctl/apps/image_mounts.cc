@@ -2,13 +2,13 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "client/keelson/upgrade.h"
+#include "base/try.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/finalized.h"
 
 namespace keelson::kvctl {
 
 absl::Status CheckImageMounts(const Session& session, const model::ApplicationSpec& application) {
-  constexpr uint32_t kFirstVersion = 7;
   const auto user = absl::c_find_if(application.services, [](const auto& service) {
     return absl::c_any_of(service.second->mounts,
                           [](const auto& mount) { return mount.type == model::MountType::kImage; });
@@ -23,10 +23,8 @@ absl::Status CheckImageMounts(const Session& session, const model::ApplicationSp
     if (host.info && !host.info->features.contains(model::kImageMountsFeature))
       return refusal(absl::StrCat("which the agent of ", name, " cannot do; run `kvctl upgrade`"));
   }
-  const auto upgrade = client::Upgrade(session.invocation().client().kv().core()).Status();
-  if (upgrade.ok() ? upgrade->cluster_version >= kFirstVersion
-                   : !absl::IsUnimplemented(upgrade.status()))
-    return upgrade.status();
+  KEELSON_TRY_VALUE(is_finalized, control::IsFinalized(session.context().client));
+  if (is_finalized) return absl::OkStatus();
   return refusal("which the previous release cannot do; run `kvctl upgrade --finalize` first");
 }
 

@@ -83,7 +83,7 @@ TEST(PackTest, UnitsAndNamesHaveOneForm) {
             R"("image":"shop-web","mem_limit":1073741824,"networks":{"shop_back":{}},)"
             R"("ports":[{"mode":"ingress","protocol":"tcp","published":8080,"target":80},)"
             R"({"mode":"ingress","protocol":"tcp","target":81}],"stop_grace_period":90000000000,)"
-            R"("ulimits":{"nofile":{"hard":9,"soft":9}},"unset_environment":["B"],)"
+            R"("ulimits":{"nofile":{"hard":9,"soft":9}},"unset_environment":["NOT_SET"],)"
             R"("volumes":[{"source":"shop_data","target":"/data","type":"volume"},)"
             R"({"target":"/cache","type":"volume"}]})");
   EXPECT_EQ(ToJson(At(DocumentOf(package), "networks")), R"({"shop_back":{}})");

@@ -24,10 +24,10 @@ Future<Done> CheckProxiesKnow(const Context& context, const model::ClusterView& 
     co_return Refused(absl::FailedPreconditionError(absl::StrCat(
         "the agent of ", name, " is too old for ", feature, "; upgrade or remove that host")));
   }
-  const auto ask = [client = context.client,
+  const auto ask = [&context,
                     feature](const client::recipes::WaitOptions&) -> absl::StatusOr<Done> {
-    KEELSON_TRY(
-        RequireFinalized(client, absl::StrCat("the previous release does not know ", feature)));
+    KEELSON_TRY(RequireFinalized(context.client,
+                                 absl::StrCat("the previous release does not know ", feature)));
     return Done();
   };
   KEELSON_AWAIT_RESULT(finalized, client::recipes::Async(context.client, ask));

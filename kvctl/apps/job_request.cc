@@ -70,7 +70,8 @@ absl::StatusOr<control::JobRequest> JobRequestOf(const Invocation& invocation,
       .publish_ports = flags.Bool("service-ports") || flags.Given("publish"),
       .use_aliases = flags.Bool("use-aliases"),
       .input = flags.Bool("interactive"),
-      .keep = invocation.is_compose() && !flags.Bool("rm")};
+      .keep = invocation.is_compose() && !flags.Bool("rm"),
+      .idle_input = invocation.is_compose() && flags.Bool("interactive")};
   if (!flags.Bool("detach"))
     request.mode = WantsTerminal(invocation) ? Mode::kTerminal : Mode::kAttached;
   if (flags.Bool("service-ports") && flags.Given("publish")) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <ostream>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/control/containers/logs.h"
 #include "cluster/control/routes/proxies.h"
@@ -94,12 +96,24 @@ ExitCode ShowLogs(Session& session, const model::AppId& app,
                   const LogStyle& style) {
   const Invocation& invocation = session.invocation();
   const auto find = options.access ? control::FindAccessLogs : control::FindLogSources;
-  KVCTL_TRY_VALUE(invocation, tasks, find(session.context(), app, services).Get());
+  // Docker Compose also follows services that have no container yet, but no jobs.
+  const bool awaits = invocation.is_compose() && options.follow;
+  const auto is_followed = [&](const TaskLocation& task) {
+    const std::string& name = task.slot.service.name;
+    if (!awaits) return true;
+    return services.empty() ? !absl::StrContains(name, "-run-")
+                            : absl::c_linear_search(services, name);
+  };
+  KVCTL_TRY_VALUE(
+      invocation, tasks,
+      find(session.context(), app, awaits ? std::vector<std::string>() : services).Get());
   if (options.follow) {
     LogPrinter printer(invocation, style);
-    for (const TaskLocation& task : tasks) printer.Reserve(task);
+    for (const TaskLocation& task : tasks) {
+      if (is_followed(task)) printer.Reserve(task);
+    }
     const auto print = [&](const TaskLocation& task, const api::LogEntry& entry) {
-      printer.Print(task, entry, invocation.out());
+      if (is_followed(task)) printer.Print(task, entry, invocation.out());
       invocation.out().flush();
     };
     const auto report = [&](const TaskLocation& task, const absl::Status& cause) {

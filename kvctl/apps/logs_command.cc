@@ -60,6 +60,9 @@ absl::StatusOr<int> Logs(Session& session) {
   if (!target.ok() || !target->deployed || !options) return CodeOf(target.status());
   // To Docker Compose, a service without containers is no error.
   std::vector<std::string> services = target->services();
+  // A service that is deployed later joins the output.
+  if (options->follow && target->named.empty() && !target->project) services.clear();
+  if (options->follow) return ShowLogs(session, target->app, services, *options, style);
   std::erase_if(services, [&](const std::string& name) {
     return !target->deployed->services.contains(name) && !absl::StrContains(name, "-run-");
   });

@@ -163,6 +163,7 @@ TEST_F(StartStepsTest, AFailedCommandFailsTheStartAndIsTriedAgain) {
   EXPECT_EQ(engine_.Find(kWeb)->status, "exited");
   // That it was stopped for this is no failure of its own.
   EXPECT_FALSE(phases_.contains(Phase::kFailed));
+  EXPECT_FALSE(phases_.contains(Phase::kRunning)) << "`up -d` would take that for a start";
   Run(absl::Seconds(10));
   EXPECT_TRUE(states_["a"].failing());
   engine_.EndProgramsWith(0, "");

@@ -408,6 +408,9 @@ StartSteps::Result StartSteps::StartContainer(Attempt& attempt) {
   Task& task = parts_.tasks.Acting(attempt.allocation.id);
   if (const Task* const owner = NetworkOwnerOf(task, parts_.tasks))
     task.joined_start = owner->observed.container->started_at;
+  // Without an activity, the container would be reported as started before its hooks have run.
+  if (!attempt.allocation.spec->post_start.empty())
+    parts_.tasks.SetActivity(attempt.allocation.id, "starting the container");
   KEELSON_AWAIT_RESULT(started, parts_.link.Run(engine::StartContainer(attempt.container->id)));
   if (engine::ClassifyStartFailure(started.status()) == engine::StartFailure::kNoNetwork &&
       engine::HasOwnNetworkStack(*attempt.allocation.spec)) {

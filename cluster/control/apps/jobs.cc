@@ -55,7 +55,8 @@ void ApplyOverrides(const JobRequest& request, model::ServiceSpec* spec) {
   if (request.working_dir) process->working_dir = *request.working_dir;
   for (const auto& [name, value] : request.environment) process->environment[name] = value;
   process->tty = request.mode == JobRequest::Mode::kTerminal;
-  process->stdin_open = request.mode != JobRequest::Mode::kDetached && request.input;
+  process->stdin_open =
+      request.mode == JobRequest::Mode::kDetached ? request.idle_input : request.input;
   process->stdin_once = process->stdin_open;  // its input ends with the caller's
 }
 

@@ -35,6 +35,7 @@ struct JobRequest {
   bool drop_command = false;   // of the service, if `command` is empty
   bool input = true;           // of a job that is not detached
   bool keep = false;           // a job that is not detached stays until RemoveJob, too
+  bool idle_input = false;     // a detached job has an open input, to which nobody writes
   // If set, the service is taken from here instead of from the release; see PrepareJob.
   std::optional<model::ApplicationSpec> application = {};
 };

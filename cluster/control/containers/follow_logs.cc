@@ -138,7 +138,7 @@ Future<Done> FollowLogs(const Context& context, AppId app, std::vector<std::stri
       }
       options.tail = 0;  // a container that starts later is shown from its first line
     }
-    KEELSON_AWAIT_RESULT(slept, context.Sleep(absl::Seconds(1)));
+    KEELSON_AWAIT_RESULT(slept, context.Sleep(absl::Milliseconds(250)));
     if (slept.ok()) continue;
     sink->Close();
     co_return slept;

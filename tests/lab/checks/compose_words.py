@@ -75,12 +75,25 @@ def stop_hooks_are_reported(lab: Lab, _: int) -> str:
     return "the second `down` removes the stopped containers"
 
 
+@check("compose-follows", "`logs -f` includes a service that is deployed later", calm=True)
+def logs_follow_later_services(lab: Lab, _: int) -> str:
+    project = Project(lab, "joining", "  early: {<<: *base}\n  late: {<<: *base, command: echo joined}\n")
+    expect(project, "up -d early; timeout 100 kvctl compose -p joining logs -f > log & follower=$!; "
+                    "kvctl compose exec early sh -c 'echo here > /proc/1/fd/1'; "
+                    "until grep -q here log; do sleep 0.1; done; kvctl compose up -d; "
+                    "timeout 15 sh -c 'until grep joined log; do sleep 0.1; done'; kill $follower", "| joined")
+    return "without a compose file, too"
+
+
 @check("compose-objects", "links over the bridge, orphans of `run`, and a volume that `up -y` recreates", calm=True)
 def objects_behave_as_under_compose(lab: Lab, _: int) -> str:
     project = Project(lab, "linked", OBJECTS, KIND="old")
     expect(project, "up -d")
     wait_until("the link resolves", lambda: compose(project, "exec web ping -c1 -W1 database").returncode == 0, 20)
+    reader = compose(project, "run -d web cat").stdout.strip()
     expect(project, "run db touch /rows/old")
+    expect(project, f"exec {reader} ps", "cat")
+    project.kvctl("rm", reader)
     expect(project, "run -d --rm db true", "orphan containers")
     project.set(KIND="new")
     expect(project, "up -d --remove-orphans")

@@ -117,6 +117,7 @@ agent::Background DnsLeader::CallProvider(std::string name, agent::Leadership le
 
 agent::Background DnsLeader::TestZone(std::string zone, agent::Leadership leader) {
   client::Txn txn = IfBothUnchanged<model::DnsZone, model::DnsZoneTest>(context_, zone);
+  txn.If(context_.Unchanged(model::KeyFor<model::Issuer>({model::Issuer::kDnsPrefix + zone})));
   const auto test = [kv = context_.client.kv(), zones = Zones(context_.view()),
                      name = "_acme-challenge." + zone]() -> absl::Status {
     const std::string text = "keelson-test-" + targets::NewPassword();

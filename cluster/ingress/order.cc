@@ -48,7 +48,8 @@ std::optional<std::string> RenewalIdOf(const client::Kv& kv, const Attempt& atte
 }
 
 // The name of the challenge's TXT record, if the cluster can change it. An alias may delegate the
-// record to another zone. One that leads elsewhere may stem from a wildcard, which the record hides.
+// record to another zone. One that leads elsewhere may stem from a wildcard, which the record
+// hides.
 std::optional<std::string> ChallengeRecordOf(const Attempt& attempt) {
   if (attempt.zones.empty()) return std::nullopt;
   const std::string own = absl::StrCat("_acme-challenge.", absl::StripPrefix(attempt.name, "*."));

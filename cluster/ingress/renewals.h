@@ -8,8 +8,8 @@
 
 namespace keelson::ingress {
 
-// Whether the certificate is valid, and is renewed by its own CA although the setting is `acme_url`.
-// That one may be a staging server, which no browser trusts.
+// Whether the certificate is valid, and is renewed by its own CA although the setting is
+// `acme_url`. That one may be a staging server, which no browser trusts.
 bool StaysWithItsCa(const model::Certificate& record, const std::string& acme_url,
                     model::Millis now);
 

@@ -26,6 +26,10 @@ std::optional<std::string> ZoneOf(const RecordTables::Table<DnsZone>& zones,
 }
 
 const DnsZoneTest* TestOfZone(const ClusterView& view, const std::string& zone) {
+  // A recovery brings the credentials back apart from the zone.
+  if (view.RevisionOf(KeyFor<Issuer>({Issuer::kDnsPrefix + zone})) >
+      view.RevisionOf(KeyFor<DnsZoneTest>({zone})))
+    return nullptr;
   return FindNewerResult<DnsZoneTest, DnsZone>(view, zone);
 }
 

@@ -1,6 +1,7 @@
 // The records with a secret that a new cluster cannot make again: webhooks, the certificates that
 // users have added, the CA of private names, and the credentials of providers. They are sealed
-// under the cluster's secret, so the store gets their keys, sealed for the recovery file, before each of its backups.
+// under the cluster's secret, so the store gets their keys, sealed for the recovery file, before
+// each of its backups.
 #pragma once
 
 #include <string>

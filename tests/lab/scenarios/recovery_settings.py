@@ -40,6 +40,8 @@ def settings(programs: Path) -> str:
         gone.up()
         gone.kvctl("down")
         lab.kvctl("webhook", "add", "ops", stdin=f"http://{lab.user.address}:8000/record")
+        lab.kvctl("dns", "add", "example.com", "--command", "grep -qx key", "--secret-stdin", stdin="key")
+        lab.kvctl("entry", "add", "example.com")
         lab.user.write("/root/ca.crt", lab.kvctl("cert", "ca").stdout)
         lab.kvctl("service", "config", "--registrator", "on")
         lease = lab.kvctl("lease", "grant", "3600").stdout.split()[1]
@@ -51,6 +53,8 @@ def settings(programs: Path) -> str:
         lab.wipe()
         first = recover(lab, check=False)
         lab.kvctl("webhook", "test", "ops")
+        wait_until("the zone passes its test", lambda: "passed" in lab.kvctl("dns", "ls").stdout, 30)
+        require("kvctl entry add" in first.stderr and not lab.json("entry", "ls")["entries"], "the entry address is back")
         refused(first, "/srv/maps")
         require("gone is down" in saved.stderr and "gone was down" in first.stderr, "the data of `gone` is not named")
         lab["h2"].sh("mkdir /srv/maps; echo map > /srv/maps/file")

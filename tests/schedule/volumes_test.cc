@@ -218,8 +218,8 @@ TEST_F(VolumesTest, TheOnlyWriterOfSharedStorageFailsOverOnlyIfItIsExclusive) {
 
 TEST_F(VolumesTest, TheDataOfAnApplicationStaysOnOneHost) {
   Up(Service("db", kRows) + "," +
-     Service("cache", R"({"type":"volume","source":"keys","target":"/d"})") + "," +
-     Service("web", R"({"type":"data","source":"media","target":"/d"})"));
+     Service("cache", R"({"type":"volume","source":"keys","target":"/d"})", "", "b") + "," +
+     Service("web", R"({"type":"data","source":"media","target":"/d"})", "", "c"));
   EXPECT_EQ(HostOf("db"), HostOf("cache"));
   EXPECT_EQ(HostOf("db"), HostOf("web"));
 }

@@ -9,6 +9,10 @@ namespace {
 
 class PlacementAdviceTest : public ControlTest {
  protected:
+  PlacementAdviceTest() {
+    for (const auto& host : hosts_) host->DiskOf("/var/run")->AddDirectory("/var/run/docker.sock");
+  }
+
   static std::string Pinned(const std::string& name, const std::string& host,
                             const std::string& more) {
     return absl::StrCat("\"", name, R"(":{"image":"good:1","deploy":{"placement":{"constraints":[)",

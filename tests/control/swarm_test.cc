@@ -80,8 +80,6 @@ TEST_F(SwarmTest, TheMeaningOutlastsLaterChangesUntilAUserEndsIt) {
   const model::AllocationId first = Allocations().at(0).id;
   Up(Stack());
   EXPECT_EQ(Allocations().at(0).id, first);
-  Up(Stack(R"(,"x-note":"replaces nothing")"));
-  EXPECT_THAT(Hostnames(), ElementsAre("node-1"));
   Up(Stack("", "good:2"));
   EXPECT_THAT(Hostnames(), ElementsAre("node-1"));
   Finish(Value(RollBack(context_, shop_, std::nullopt)).rollout);

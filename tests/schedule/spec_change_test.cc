@@ -40,6 +40,14 @@ TEST_F(SpecChangeTest, AKeyThatDoesNotMakeTheContainerReachesTheAllocationWithou
   EXPECT_TRUE(allocation().spec->proxy_protocol);
 }
 
+TEST_F(SpecChangeTest, AnUpdatedAllocationKeepsItsTemplatesExpanded) {
+  const std::string stack = R"("swarm":true,"hostname":"node-{{.Task.Slot}}")";
+  Deploy(stack);
+  Deploy(stack + R"(,"x-proxy-protocol":true)");
+  EXPECT_TRUE(allocation().spec->proxy_protocol);
+  EXPECT_EQ(allocation().spec->hostname, "node-1");
+}
+
 TEST_F(SpecChangeTest, AnOlderSchedulerAlsoKeepsAContainerWhoseAllocationWasUpdated) {
   Deploy(R"("x-note":"hello")");
   DropContainerHash();

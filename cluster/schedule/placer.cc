@@ -9,6 +9,7 @@
 #include "cluster/model/move.h"
 #include "cluster/schedule/misplaced.h"
 #include "cluster/schedule/preemption.h"
+#include "cluster/schedule/proxy_rank.h"
 #include "cluster/schedule/swarm_templates.h"
 #include "cluster/schedule/update_policy.h"
 
@@ -48,6 +49,41 @@ std::optional<std::string> HostOfYoungest(const std::vector<AppTask>& tasks, Pre
   return youngest != nullptr ? std::optional(youngest->id->host) : std::nullopt;
 }
 
+// Whether no client reaches the service except through `reader`. Only then is it worth giving up
+// the spread of its replicas, and their fail-over.
+bool DependsOnProxy(const model::ClusterView& cluster, const model::ServiceSpec& spec,
+                    const model::ServiceId& reader) {
+  const auto is_open = [](const model::PortSpec& port) {
+    return ScopeOf(port) != model::PortScope::kLoopback;
+  };
+  if (!AsksForProxy(spec) || absl::c_any_of(spec.ports, is_open)) return false;
+  const auto app = cluster.apps().find(reader.app);
+  if (app == cluster.apps().end() || app->second.application() == nullptr) return false;
+  const auto& services = app->second.application()->services;
+  const auto found = services.find(reader.name);
+  return found != services.end() && ProxyRankOf(*found->second) != ProxyRank::kUnlikely;
+}
+
+// The releases are compared too, because a service that stops first has no task for a moment.
+bool ChangesAnyPlacement(const ReleasePlan& plan, const std::vector<AppTask>& tasks,
+                         const model::AppView& view, const model::RolloutStatus& rollout) {
+  if (!IsUnderWay(rollout)) return false;
+  if (const auto good = view.releases.find(rollout.good.value_or(0)); good != view.releases.end()) {
+    const auto& before = good->second.application.services;
+    for (const auto& [name, now] : plan.services) {
+      const auto& constraints = now.service.spec->deploy.placement.constraints;
+      const auto found = before.find(name);
+      if (found == before.end() ? !constraints.empty()
+                                : found->second->deploy.placement.constraints != constraints)
+        return true;
+    }
+  }
+  return absl::c_any_of(tasks, [&](const AppTask& task) {
+    const auto now = plan.services.find(task.allocation->service());
+    return now != plan.services.end() && HasNewPlacement(task, now->second.service, view, rollout);
+  });
+}
+
 }  // namespace
 
 // The youngest container decides for all, since those on a former host are still moving. A host
@@ -66,7 +102,7 @@ void Placer::ChooseSharedHost(const std::vector<AppTask>& tasks,
   std::set<std::string> avoid;
   for (const auto& [service, hosts] : rollout.refused) avoid.insert(hosts.begin(), hosts.end());
   // A new release may have constraints that exclude the present host.
-  const bool may_leave = IsUnderWay(rollout) && rollout.good != rollout.release;
+  const bool may_leave = ChangesAnyPlacement(plan_, tasks, cluster_.apps().at(app_), rollout);
   shared_host_ = HostOfYoungest(tasks, [&](const AppTask& task) {
     return !avoid.contains(task.id->host) &&
            !(may_leave && BreaksConstraints(cluster_, task.id->host, *plan_.whole));
@@ -150,7 +186,8 @@ std::optional<model::ServiceId> Placer::ReaderToJoin(const ServicePlan& plan) co
       plan_.affinity.Binds(service.name))
     return std::nullopt;
   if (auto reader = placement_.socket_readers().ReaderOf(app_, *service.spec))
-    return service.replicas == 1 || AsksForProxy(*service.spec) ? reader : std::nullopt;
+    return service.replicas == 1 || DependsOnProxy(cluster_, *service.spec, *reader) ? reader
+                                                                                     : std::nullopt;
   // The application's first data decides where the data of the reader's clients will go.
   if (service.global || service.replicas != 1 || !WritesLastingData(*service.spec, plan.volumes))
     return std::nullopt;
@@ -162,7 +199,7 @@ std::optional<model::ServiceId> Placer::ReaderToJoin(const ServicePlan& plan) co
 // data goes where the data is.
 bool Placer::AwaitsReader(const ServicePlan& plan, const Slot& slot) const {
   const std::optional<model::ServiceId> reader = ReaderToJoin(plan);
-  if (!reader || !AsksForProxy(*plan.service.spec)) return false;
+  if (!reader || !DependsOnProxy(cluster_, *plan.service.spec, *reader)) return false;
   return absl::c_any_of(slot.tasks, [&](const SlotTask& task) {
     return !task.stays && model::AllDataOf(cluster_, *task.allocation).empty() &&
            placement_.socket_readers().IsLeaving(*reader, task.id->host);

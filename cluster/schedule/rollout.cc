@@ -37,6 +37,15 @@ bool IsUpdating(const Slot& slot, const ServiceSlots& service, Step step) {
   });
 }
 
+// Whether the failure is that of a misplaced task without a host. After a rollback, the former
+// constraints would forbid the move that its data needs.
+bool AwaitsMoveOfData(const ServiceSlots& service, const std::string& failure,
+                      const std::vector<model::Waiting>& waiting) {
+  return HasMisplacedTask(service) && absl::c_any_of(waiting, [&](const model::Waiting& one) {
+           return one.unplaced && failure == absl::StrCat(one.service, ": ", one.reason);
+         });
+}
+
 }  // namespace
 
 Rollout::Rollout(const model::AppId& app, const model::AppView& view, const VolumeIndex& volumes,
@@ -186,9 +195,9 @@ void Rollout::Fail(const SlotTable& table, const std::map<std::string, std::stri
   std::optional<std::string> pause;
   for (const auto& [name, failure] : failures) {
     const ServiceSlots& service = table.services.at(name);
-    // After a rollback, the former constraints would forbid the move that the data needs.
-    const bool awaits_move = !service.failure && HasMisplacedTask(service);
-    const FailureAction action = awaits_move ? FailureAction::kPause : ActionOnFailure(service);
+    const FailureAction action = AwaitsMoveOfData(service, failure, status_.waiting)
+                                     ? FailureAction::kPause
+                                     : ActionOnFailure(service);
     if (action == FailureAction::kRollback) {
       if (!CanRollBack(view_, status_)) return SetStep(Step::kFailed, failure);
       return RollBack(table, failures, failure);

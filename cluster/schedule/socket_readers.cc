@@ -3,7 +3,9 @@
 #include <set>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "cluster/schedule/adoption.h"
+#include "cluster/schedule/proxy_rank.h"
 #include "cluster/schedule/together.h"
 
 namespace keelson::schedule {
@@ -39,7 +41,8 @@ std::optional<model::ServiceId> SocketReaders::ReaderOf(const model::AppId& app,
                                                         const model::ServiceSpec& spec) const {
   if (!spec.single_host || IsGlobal(spec) || !spec.deploy.placement.preferences.empty())
     return std::nullopt;
-  std::optional<model::ServiceId> first;
+  std::optional<model::ServiceId> best;
+  ProxyRank best_rank = ProxyRank::kUnlikely;
   for (const auto& [other, services] : readers_) {
     if (other == app) continue;
     for (const auto& service : services) {
@@ -48,11 +51,13 @@ std::optional<model::ServiceId> SocketReaders::ReaderOf(const model::AppId& app,
         return reader.networks.contains(one.first);
       };
       if (absl::c_none_of(spec.networks, is_shared)) continue;
-      if (!reader.ports.empty()) return model::ServiceId{other, service.first};
-      if (!first) first = model::ServiceId{other, service.first};
+      const ProxyRank rank = ProxyRankOf(reader);
+      if (best && rank <= best_rank) continue;
+      best = model::ServiceId{other, service.first};
+      best_rank = rank;
     }
   }
-  return first;
+  return best;
 }
 
 std::optional<std::string> SocketReaders::HostOf(const model::ServiceId& reader) const {
@@ -99,9 +104,17 @@ std::optional<std::string> SocketReaders::HostOfReadersClients(
   return best != counts.end() ? std::optional(best->first) : std::nullopt;
 }
 
-// nginx-proxy reads a variable instead of labels.
 bool AsksForProxy(const model::ServiceSpec& spec) {
-  return !spec.labels.empty() || spec.process.environment.contains("VIRTUAL_HOST");
+  // Keelson's own proxy may have turned the labels into routes.
+  if (!spec.routes.empty()) return false;
+  const auto enable = spec.labels.find("traefik.enable");
+  if (enable != spec.labels.end() && absl::EqualsIgnoreCase(enable->second, "false")) return false;
+  const auto is_of_proxy = [](const auto& label) {
+    return label.first.starts_with("traefik.") || label.first.starts_with("caddy");
+  };
+  // nginx-proxy reads a variable instead of labels.
+  return absl::c_any_of(spec.labels, is_of_proxy) ||
+         spec.process.environment.contains("VIRTUAL_HOST");
 }
 
 }  // namespace keelson::schedule

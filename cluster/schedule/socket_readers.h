@@ -21,8 +21,8 @@ class SocketReaders {
   // Reads the changes of the view. Returns whether an application with a reader has changed.
   bool Refresh();
 
-  // The reader of another application that shares a network with the service. One that publishes a
-  // port goes first, since it is more likely a proxy. Nothing if the service is meant to spread.
+  // The reader of another application that shares a network with the service. The most likely proxy
+  // goes first. Nothing if the service is meant to spread.
   std::optional<model::ServiceId> ReaderOf(const model::AppId& app,
                                            const model::ServiceSpec& spec) const;
 

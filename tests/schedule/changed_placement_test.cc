@@ -105,5 +105,32 @@ TEST_F(ChangedPlacementTest, ARoleExcludesHostsOnlyForAServiceThatFollowsSwarm) 
   EXPECT_THAT(cluster_.HostsOf("stack"), ElementsAre("h3"));
 }
 
+TEST_F(ChangedPlacementTest, ARoleStartsNoServiceThatDoesNotFollowSwarm) {
+  Up(Placed(R"("mode":"global")", R"("constraints":["node.role == manager"])"));
+  cluster_.ChangeHost("h1", [](model::HostInfo& info) { info.role = "manager"; });
+  cluster_.Settle();
+  EXPECT_THAT(cluster_.HostsOf("web"), ::testing::IsEmpty());
+}
+
+TEST_F(ChangedPlacementTest, AnotherFailureOfAMovingServiceStillRollsBack) {
+  const std::string port = R"(,"ports":[{"target":80,"published":80}])";
+  cluster_.Up("other", "{" + Service("owner", "", port) + "}");
+  Up(Service("web", "", On("h1")));
+  Up(Service("web", "", On("h2") + port));
+  EXPECT_EQ(step(), Step::kRolledBack);
+}
+
+TEST_F(ChangedPlacementTest, ALostLabelDoesNotMoveAnApplicationWithAFixedAddress) {
+  const std::string web = Placed(R"("replicas":1)", R"("constraints":["node.labels.a == b"])");
+  const std::string fixed = R"(,"networks":{"n":{"ipv4_address":"10.9.0.2"}})";
+  cluster_.Settings("h1", {.labels = {{"a", "b"}}});
+  Up(web + "," + Service("dns", "", fixed));
+  cluster_.Settings("h1", {});
+  cluster_.Settings("h2", {.labels = {{"a", "b"}}});
+  Up(web + "," + Service("dns", "", fixed, "b"));
+  EXPECT_EQ(HostOf("web"), "h1");
+  EXPECT_EQ(step(), Step::kReady);
+}
+
 }  // namespace
 }  // namespace keelson

@@ -15,7 +15,8 @@ class CompanionsTest : public testing::DataFixture {
   static constexpr char kSocket[] =
       R"({"type":"bind","source":"/var/run/docker.sock","target":"/s","read_only":true})";
   static constexpr char kInEdge[] = R"(,"networks":{"edge":{}})";
-  static constexpr char kLabelled[] = R"(,"networks":{"edge":{}},"labels":{"route":"a"})";
+  static constexpr char kLabelled[] =
+      R"(,"networks":{"edge":{}},"labels":{"traefik.enable":"true"})";
 
   static std::string Mount(const std::string& volume, const std::string& target = "/db") {
     return absl::StrCat(R"({"type":"volume","source":")", volume, R"(","target":")", target, "\"}");
@@ -116,6 +117,28 @@ TEST_F(CompanionsTest, ANewProxyMovesNoContainerOfAnotherApplication) {
   const auto before = cluster_.IdsOf("web");
   UpProxy(On(HostOf("web") == "h1" ? "h2" : "h1"));
   EXPECT_EQ(cluster_.IdsOf("web"), before);
+}
+
+TEST_F(CompanionsTest, ReplicasThatDoNotDependOnTheProxySpreadAndFailOver) {
+  UpProxy("", "," + Mount("certificates"));
+  const std::string three = R"(,"deploy":{"replicas":3})";
+  Up(Service("team", "", kInEdge + three + R"(,"labels":{"team":"x"})") + "," +
+     Service("open", "", kLabelled + three + R"(,"ports":[{"target":81,"published":81}])"));
+  EXPECT_THAT(cluster_.HostsOf("open"), ::testing::ElementsAre("h1", "h2", "h3"));
+  const std::string home = HostOf("proxy");
+  Lose(home);
+  EXPECT_THAT(cluster_.HostsOf("team"), Each(::testing::Ne(home)));
+  EXPECT_THAT(cluster_.HostsOf("open"), Each(::testing::Ne(home)));
+}
+
+TEST_F(CompanionsTest, AClientJoinsTheProxyAndNotADashboardThatAlsoReadsTheSocket) {
+  const auto port = [](int number) {
+    return absl::StrCat(R"(,"ports":[{"target":)", number, R"(,"published":)", number, "}]");
+  };
+  cluster_.Up("admin", "{" + Service("board", kSocket, kInEdge + port(9443) + On("h1")) + "}");
+  UpProxy(port(443) + On("h2"));
+  Up(Service("web", "", kLabelled));
+  EXPECT_EQ(HostOf("web"), "h2");
 }
 
 }  // namespace

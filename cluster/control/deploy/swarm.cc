@@ -154,8 +154,7 @@ std::optional<std::string> SignOfSwarm(const std::string& name,
     }
   }
   for (const std::string& constraint : spec.deploy.placement.constraints) {
-    if (absl::StrContains(constraint, "node.role") && absl::StrContains(constraint, "!="))
-      return "has a constraint `node.role !=`, which excludes no host";
+    if (absl::StrContains(constraint, "node.role")) return "has a constraint on `node.role`";
   }
   if (spec.restart || IsMeantToEnd(name, application)) return std::nullopt;
   const model::DeploySpec& deploy = spec.deploy;

@@ -20,7 +20,8 @@ def dependent_stays_down(lab: Lab, _: int) -> str:
     for line in ("up -d", "up -d", "up -d --wait"):
         done = compose(project, line)
         require(done.returncode == 1, f"`{line}` exits with {done.returncode}: {done.stderr}")
-        require(not project.containers("app"), f"`{line}` has started the dependent")
+        states = compose(project, "ps -a --format {{.State}} app").stdout.split()
+        require(states == ["created"], f"after `{line}`, the dependent is {states}")
     return ""
 
 

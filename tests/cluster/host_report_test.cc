@@ -60,7 +60,7 @@ TEST_F(HostReportTest, ManyPortsOfAnotherHostsAddressDoNotHideABlockedPort) {
 
 TEST_F(HostReportTest, OnlyAViewThatReadsTheApplicationHasTheOutputOfAHook) {
   const model::TaskId task{"h1", model::AllocationId("a")};
-  for (const char* hook : {"post_start \"login secret\"", "pre_start step 1"}) {
+  for (const char* hook : {"post_start \"login secret\"", "pre_start[0]"}) {
     const std::string text(agent::HookFailure(hook, 1, "secret").message());
     report_.SetStatus(task.allocation, model::TaskStatus{.slot = model::SlotId::Parse("shop/web/1"),
                                                          .message = text,

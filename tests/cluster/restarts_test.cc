@@ -104,7 +104,7 @@ TEST_F(PreStartTest, TheContainerStartsOnlyAfterItsStepHasSucceeded) {
   EXPECT_FALSE(states_.at("a").running);
   engine_.Exit(step, 3);
   Run(absl::Milliseconds(200));
-  EXPECT_THAT(states_.at("a").message, ::testing::HasSubstr("step 1 exited with code 3"));
+  EXPECT_THAT(states_.at("a").message, ::testing::HasSubstr("pre_start[0] exited with code 3"));
   Run(absl::Seconds(2));
   engine_.Exit(step, 0);
   Run(absl::Milliseconds(200));

@@ -98,7 +98,7 @@ Service ServiceOf(const std::string& name, const model::Shared<model::ServiceSpe
   if (!spec->image_platforms.empty()) service.image_platforms = {spec->image_platforms};
   for (const std::string& text : spec->deploy.placement.constraints) {
     if (auto constraint = ConstraintOf(text)) {
-      // Hosts had no role up to release d3e5289, and an upgrade must not start or hold up a service.
+      // Hosts had no role up to release d3e5289, and an upgrade must not change what can run.
       if (constraint->attribute == "node.role" && !FollowsSwarm(*spec)) {
         constraint->attribute.clear();
         constraint->text += " (hosts have roles only with --swarm)";

@@ -69,7 +69,7 @@ bool HasFailed(const SlotTask& task, const ServiceSlots& service,
   if (service.awaits_overdue && IsOverdue(task)) return false;
   // A refusal is no failure yet: another host may run the container.
   if (task.failed()) return !task.refused();
-  // Swarm monitors only updates. At their first start, its services exit until they find each other.
+  // Swarm monitors only updates. At their first start, services exit until they find each other.
   if (FollowsSwarm(*service.service().spec) && !rollout.good) return false;
   return service.update.monitor > absl::ZeroDuration() && task.status->restarts > 0 &&
          !RunsToCompletion(*service.service().spec) &&

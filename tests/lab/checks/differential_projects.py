@@ -6,6 +6,7 @@ KEELSON_LAB_SEED=7 runs that seed alone.
 
 import os
 import random
+import re
 import shutil
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -150,7 +151,7 @@ class Trial:
             for url in side.platform.urls(self.port):
                 side.client.run("curl", "--silent", "--fail", "--max-time", "20", f"{url}/index.html")
         for side, log in zip(self.sides, self.both("shop", "logs", "--no-log-prefix", "mirror"), strict=True):
-            seen = {line.split(":")[0] for line in (log.stdout + log.stderr).splitlines() if "url:" in line}
+            seen = set(re.findall(r"([\d.]+):\d+: url:", log.stdout + log.stderr))
             require(seen == {side.client.address}, f"under {side.name}, the server sees {side.client.address} as {seen}")
 
     def run(self) -> None:

@@ -140,8 +140,10 @@ def renewal_id(lab: Lab, name: str) -> str:
 
 
 def a_staging_ca_replaces_nothing_unasked(lab: Lab, ca: Pebble) -> None:
-    lab.user.sh("sed 's/:14000/:14001/; s/:15000/:15001/; s/Required\": true/Required\": false/' /root/pebble.json >/root/other.json")
-    lab.user.start("other", "pebble", "-config", "/root/other.json", "-dnsserver", f"{lab.user.address}:53", PEBBLE_VA_NOSLEEP="1")
+    lab.user.sh("sed 's/:14000/:14001/; s/:15000/:15001/; s/Required\": true/Required\": false/' "
+                "/root/pebble.json >/root/other.json")
+    lab.user.start("other", "pebble", "-config", "/root/other.json", "-dnsserver", f"{lab.user.address}:53",
+                   PEBBLE_VA_NOSLEEP="1")
     other = [flag.replace("14000", "14001") for flag in ca.FLAGS]
     require("stay with their CA" in lab.kvctl("ingress", "set", *other).stderr, "the command does not say what stays")
 

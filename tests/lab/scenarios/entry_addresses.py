@@ -42,7 +42,8 @@ def entry_address(programs: Path) -> str:
     with Lab(programs) as lab:
         demo.make_images(lab)
         knot = Knot(lab.user, "example.com")
-        Project(lab, "shop", f'  web: {{<<: *base, command: serve, x-ports: ["{NAME}:80/http"], deploy: {{mode: global}}}}\n').up()
+        Project(lab, "shop",
+                f'  web: {{<<: *base, command: serve, x-ports: ["{NAME}:80/http"], deploy: {{mode: global}}}}\n').up()
         wrong_entries_are_refused(lab)
         lost = store_leader(lab)  # Its successor extends all leases, so this loss is noticed last.
         add_entries(lab, knot, lost)

@@ -79,6 +79,8 @@ def renewal(programs: Path) -> str:
         ca.point("wrong.example.com", lab.user.address)
         up = echo_project(lab, "wrong", {"web": 'x-ports: ["wrong.example.com:8000"]'}).up(check=False)
         require("could not validate" in up.stderr and ca.orders() == before + 1, f"{ca.orders()}: {up.stderr}")
-        require(visit(lab.user, lab["h1"], "https://wrong.example.com/", "-k")["status"] == 0,
+        shown = lab.user.sh(f"openssl s_client -connect {lab['h1'].address}:443 -servername wrong.example.com </dev/null | "
+                            "openssl x509 -noout -text").stdout
+        require("example.com" not in shown and visit(lab.user, lab["h1"], "https://wrong.example.com/")["status"] == 0,
                 "a name without a certificate gets another one's")
         return ""

@@ -12,8 +12,8 @@ bool HasMissedDriver(const engine::Container& container) {
       (container.policy != "always" && container.policy != "unless-stopped"))
     return false;
   // The socket is missing, nobody listens on it, or the driver has not read the engine yet.
-  for (const char* const cause : {R"(plugin "keelson" not found)", "keelson.sock",
-                                  "kvagent does not know the addresses"}) {
+  for (const char* const cause :
+       {R"(plugin "keelson" not found)", "keelson.sock", "kvagent does not know the addresses"}) {
     if (absl::StrContains(container.error, cause)) return true;
   }
   return false;

@@ -22,7 +22,10 @@ constexpr int64_t kEveryRevision = std::numeric_limits<int64_t>::max();
 class Templates::Renderer {
  public:
   Renderer(Templates& owner, model::Allocation allocation)
-      : owner_(owner), parts_(owner.parts_), loop_(parts_.client), allocation_(std::move(allocation)) {
+      : owner_(owner),
+        parts_(owner.parts_),
+        loop_(parts_.client),
+        allocation_(std::move(allocation)) {
     for (const model::TemplateSpec& spec : allocation_.spec->templates) {
       File& file = files_.emplace_back(File{&spec, registry::Template::Parse(spec.text)});
       const absl::Status allowed =
@@ -125,10 +128,9 @@ class Templates::Renderer {
     file.attempted = content;
     file.retry_at = loop_.Now() + absl::Seconds(10);
     const auto check = file.is_checked ? FileCheck::kIfChanged : FileCheck::kAlways;
-    return owner_.workers_.Run([&docker = parts_.docker, path = directory(), spec = *file.spec,
-                                content, container, check] {
-      return WriteContainerFile(docker, path, spec, content, container, check);
-    });
+    return owner_.workers_.Run(
+        [&docker = parts_.docker, path = directory(), spec = *file.spec, content, container,
+         check] { return WriteContainerFile(docker, path, spec, content, container, check); });
   }
 
   bool IsDue(const File& file, const std::string& content, bool can_check) const {
@@ -151,7 +153,8 @@ class Templates::Renderer {
         file.is_checked = container && written.ok();
       }
       const absl::Status& status = content.ok() ? file.result : content.status();
-      if (!status.ok()) problem = absl::StrCat("config ", file.spec->target, ": ", status.message());
+      if (!status.ok())
+        problem = absl::StrCat("config ", file.spec->target, ": ", status.message());
     }
     Report(problem);
     co_return client::Done();

@@ -64,7 +64,8 @@ class HostAgent {
 
   // Whether traffic follows the store's state at that revision. Any thread.
   bool HasApplied(int64_t revision) const {
-    return network_.HasApplied(revision) && proxy_.HasApplied(revision) && discovery_.HasApplied(revision);
+    return network_.HasApplied(revision) && proxy_.HasApplied(revision) &&
+           discovery_.HasApplied(revision);
   }
 
   // On the loop.

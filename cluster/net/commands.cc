@@ -25,7 +25,9 @@ std::string FindProgram(const std::string& name) {
   return "";
 }
 
-std::vector<std::string> ProgramVariables() { return {"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"}; }
+std::vector<std::string> ProgramVariables() {
+  return {"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"};
+}
 
 absl::Status NotInstalled(const std::string& name) {
   return absl::NotFoundError(absl::StrCat("the program \"", name, "\" is not installed"));
@@ -62,13 +64,12 @@ absl::StatusOr<std::string> SystemCommands::Run(const std::vector<std::string>& 
     output += part;
     return true;
   };
-  const auto result =
-      RunSubprocess(words, {.executable = program,
-                            .variables = ProgramVariables(),
-                            .inherit_environment = false,
-                            .input = input,
-                            .on_output = collect,
-                            .timeout = absl::Seconds(10)});
+  const auto result = RunSubprocess(words, {.executable = program,
+                                            .variables = ProgramVariables(),
+                                            .inherit_environment = false,
+                                            .input = input,
+                                            .on_output = collect,
+                                            .timeout = absl::Seconds(10)});
   if (!result.ok()) return result.status();
   if (result->end == SubprocessResult::End::kSucceeded) return output;
   const bool killed = result->end == SubprocessResult::End::kKilled;

@@ -10,7 +10,8 @@ namespace {
 class ClientAddressTest : public ::testing::Test {
  protected:
   std::string Shown(const std::string& client) const {
-    const auto shown = ClientAddresses(ExampleState()).ShownFor(*SocketAddress::Of(client, 1), port_);
+    const auto shown =
+        ClientAddresses(ExampleState()).ShownFor(*SocketAddress::Of(client, 1), port_);
     return shown ? shown->Text() : "the host";
   }
 

@@ -236,7 +236,9 @@ class TaskCollector {
       if (!target) continue;
       entry.targets.push_back(*target);
       // Only this host's containers can have such neighbours in an external network.
-      const std::vector<net::Subnet> subnets = id.host == state_.host ? EngineSubnetsOf(WithExternalSubnets(allocation)) : EngineSubnetsOf(allocation);
+      const std::vector<net::Subnet> subnets =
+          id.host == state_.host ? EngineSubnetsOf(WithExternalSubnets(allocation))
+                                 : EngineSubnetsOf(allocation);
       for (const net::Subnet& subnet : subnets) {
         if (!absl::c_linear_search(entry.engine_subnets, subnet))
           entry.engine_subnets.push_back(subnet);
@@ -250,8 +252,8 @@ class TaskCollector {
   net::NetworkState& state_;
   // The services with a ready container that this host can reach. Empty if no probe fails.
   std::set<model::ServiceId> reachable_;
-  std::set<std::string> needed_;  // networks
-  NetworkUsers users_;            // of those
+  std::set<std::string> needed_;                                // networks
+  NetworkUsers users_;                                          // of those
   std::map<net::Ipv4, const Allocation*> in_several_networks_;  // containers of this host
   std::map<std::pair<std::string, model::PortId>, net::PublishedPort>
       ports_;  // by address and port

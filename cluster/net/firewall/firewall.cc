@@ -87,7 +87,8 @@ constexpr char kClientFrame[] = R"(table ip keelson {
 	chain client_postrouting {
 		type nat hook postrouting priority 80; policy accept;
 		oifname { "DEVICE", "TUNNEL" } return
-		ip hdrlength 7 @nh,160,16 OPTION ip saddr & MASK == @cluster ip saddr & HOST_BITS == 0.0.0.0 snat to @nh,192,32
+		ip saddr & HOST_BITS != 0.0.0.0 return
+		ip hdrlength 7 @nh,160,16 OPTION ip saddr & MASK == @cluster snat to @nh,192,32
 	}
 }
 )";
@@ -99,7 +100,8 @@ constexpr char kFlowTimeout[] = R"(table ip keelson {
 	}
 }
 )";
-constexpr char kFlowTimeoutRule[] = "add rule ip keelson client_passes ip protocol udp ct timeout set \"udp_client\"\n";
+constexpr char kFlowTimeoutRule[] =
+    "add rule ip keelson client_passes ip protocol udp ct timeout set \"udp_client\"\n";
 
 // In `bridge`, a container that has no door is reached by hosts alone. In `ip`, nobody outside
 // speaks as a container, neither directly nor inside of a VXLAN packet. Both ends of a TCP
@@ -243,7 +245,9 @@ class Difference {
 
 }  // namespace
 
-std::string FlowTimeoutProbe() { return absl::StrReplaceAll(kFlowTimeout, {{"keelson", "probe_keelson"}}); }
+std::string FlowTimeoutProbe() {
+  return absl::StrReplaceAll(kFlowTimeout, {{"keelson", "probe_keelson"}});
+}
 
 // Both ends of every connection are in the same network, so replies need no rule of their own.
 FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interfaces,

@@ -37,7 +37,8 @@ enum class FlowTimeouts { kOwn, kDefault };
 
 // `bridge_mac` is absent while the bridge does not exist.
 FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interfaces,
-                          const std::optional<std::string>& bridge_mac = {}, FlowTimeouts timeouts = FlowTimeouts::kOwn);
+                          const std::optional<std::string>& bridge_mac = {},
+                          FlowTimeouts timeouts = FlowTimeouts::kOwn);
 
 // These return input for `nft -f`, which is one transaction: to replace whatever there is; to
 // get from one plan to another; to remove our tables, also where there are none.

@@ -28,8 +28,9 @@ absl::StatusOr<FirewallKeeper::Found> FirewallKeeper::Write(
   if (!intact && timeouts_ == FlowTimeouts::kDefault &&
       commands_.Run({"nft", "--check", "-f", "-"}, FlowTimeoutProbe()).ok())
     timeouts_ = FlowTimeouts::kOwn;
-  const std::string rules = intact ? ChangeBetween(*std::move(applied_), {state, bridge_mac})
-                                   : WholeFirewall(PlanFirewall(state, interfaces_, bridge_mac, timeouts_));
+  const std::string rules =
+      intact ? ChangeBetween(*std::move(applied_), {state, bridge_mac})
+             : WholeFirewall(PlanFirewall(state, interfaces_, bridge_mac, timeouts_));
   const Found found = intact ? Found::kIntact : Found::kDamaged;
   applied_.reset();
   if (!rules.empty()) {

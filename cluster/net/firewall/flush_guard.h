@@ -23,8 +23,8 @@ class FlushGuard {
  public:
   explicit FlushGuard(Commands& commands) : commands_(commands) {}
 
-  // Creates the table unless it is held already. A later call finds out whether that has failed, as it does
-  // before Linux 5.12, tries again, and reports the first such failure.
+  // Creates the table unless it is held already. A later call finds out whether that has failed,
+  // as it does before Linux 5.12, tries again, and reports the first such failure.
   // REQUIRES: the kernel has the firewall for `subnet`.
   absl::Status Hold(const Subnet& subnet);
   // Call it before another process writes the firewall: an older version sets no mark.

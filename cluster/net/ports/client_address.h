@@ -25,7 +25,8 @@ namespace keelson::net {
 inline constexpr uint8_t kClientOptionType = 158;
 inline constexpr uint8_t kClientOptionBytes = 8;
 
-// For the clients whose own address a container cannot see. RFC 7526 has retired this block of 6to4. The larger unused blocks, such as 240.0.0.0/4, count as private for Python and for Symfony.
+// For the clients whose own address a container cannot see. RFC 7526 has retired this block of
+// 6to4. The larger unused blocks, such as 240.0.0.0/4, count as private for Python and Symfony.
 inline constexpr Subnet kSubstituteBlock{{0xc0586300}, 24};  // 192.88.99.0/24
 
 // Decides which address a container sees of a client.

@@ -93,7 +93,8 @@ void FrontDoor::Accept(Port& port) {
     SocketAddress peer;
     OwnedFd client(::accept4(port.tcp->fd(), &peer.any, &peer.size, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (client.ok()) {
-      relays_.Carry({std::move(client), port.targets, port.wanted.proxy_protocol, clients_.ShownFor(peer, port.wanted)});
+      relays_.Carry({std::move(client), port.targets, port.wanted.proxy_protocol,
+                     clients_.ShownFor(peer, port.wanted)});
       continue;
     }
     if (errno != EMFILE && errno != ENFILE) return;

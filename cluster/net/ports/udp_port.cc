@@ -112,7 +112,8 @@ struct UdpPort::Flow {
   std::list<Flow*>::iterator in_use_order;
 };
 
-UdpPort::UdpPort(asio::io_context& loop, OwnedFd socket, std::shared_ptr<TargetList> targets, ShownFor shown_for)
+UdpPort::UdpPort(asio::io_context& loop, OwnedFd socket, std::shared_ptr<TargetList> targets,
+                 ShownFor shown_for)
     : loop_(loop),
       targets_(std::move(targets)),
       shown_for_(std::move(shown_for)),

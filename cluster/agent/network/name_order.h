@@ -19,7 +19,7 @@ using NetworkUsers = std::map<std::string, std::set<model::AppId>>;
 // Returns the rank of each of the container's networks, from 0. The application's own networks come
 // first. Among equals the order is that of Docker's resolver: the highest `gw_priority`, then the
 // networks that are not internal, then the name. Docker does not consider `priority` for it.
-// A network with a subnet precedes others of its `gw_priority`, as its peers may rely on that range.
+// A network with a subnet precedes others of its `gw_priority`: peers may rely on that range.
 std::map<std::string, int64_t> NetworkRanksOf(const model::Allocation& allocation,
                                               const NetworkUsers& users);
 

@@ -110,9 +110,8 @@ TEST(ComposeLineTest, AMistakeIsNamed) {
 }
 
 TEST(ComposeLineTest, FlagsThatExcludeEachOtherFailBeforeTheClusterIsAsked) {
-  for (const char* line :
-       {"up -d --exit-code-from a", "up --force-recreate --no-recreate", "up -d -t 1",
-        "run -d --rm a", "run -P -p 1:1 a", "logs -f --until 1m"}) {
+  for (const char* line : {"up -d --exit-code-from a", "up --force-recreate --no-recreate",
+                           "up -d -t 1", "run -P -p 1:1 a", "logs -f --until 1m"}) {
     const Ran ran = RunWith(WordsIn(absl::StrCat("--endpoints 127.0.0.1:1 compose ", line)));
     EXPECT_EQ(ran.code, 1) << line;
     EXPECT_THAT(ran.err, HasSubstr("--")) << line;

@@ -13,7 +13,7 @@ FlagSpec WaitTimeout() {
 FlagSpec RemoveOrphans() {
   return Switch(
       "remove-orphans",
-      "also remove the services that the compose file no longer has, and jobs that have ended");
+      "also remove the services that the file lacks; under `kvctl compose`, ended jobs too");
 }
 
 FlagSpec Pull() {
@@ -33,7 +33,7 @@ std::vector<FlagSpec> CreateFlags() {
       Values("scale", "SERVICE=NUMBER", "number of replicas; overrides the compose file"),
       Alias(
           Switch("yes,y",
-                 "move each volume whose definition has changed to the trash, and create it again"),
+                 "do not ask; `kvctl compose` also recreates a changed volume, through the trash"),
           "y")};
 }
 

@@ -1,5 +1,10 @@
 # Keelson's own keys, and the keys that the golden projects lack or leave at their defaults.
 services:
+  # Keys of Docker 28, which the other two projects lack.
+  mounter:
+    image: mounter
+    networks: {default: {interface_name: lan}}
+    volumes: [{type: image, source: site, target: /site, image: {subpath: www}}]
   leader:
     image: busybox
     x-exclusive: "true"

@@ -175,7 +175,7 @@ void HostProxy::OnViewChanged() {
   if (!std::exchange(applying_, true)) scope_.Spawn(ApplyUntilCurrent());
 }
 
-// This restarts a proxy that has died, ends the requests to vanished hosts, and measures the canaries.
+// This restarts a dead proxy, ends the requests to vanished hosts, and measures the canaries.
 agent::Background HostProxy::RepeatForever() {
   while (true) {
     // The saved plan may be older than the running proxy, so the store gets a moment to respond.

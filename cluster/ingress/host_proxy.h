@@ -12,7 +12,8 @@
 
 namespace keelson::ingress {
 
-// Loop thread only, except for HasApplied and access_log. It lives as long as the loop runs anything.
+// Loop thread only, except for HasApplied and access_log. It lives as long as the loop runs
+// anything.
 class HostProxy {
  public:
   struct Options {

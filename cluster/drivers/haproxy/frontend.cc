@@ -67,12 +67,13 @@ constexpr char kRouteKey[] = R"(  http-request set-var(req.path) path,url_dec,co
 
 // The query, the referrer and the other headers may have secrets. A line of at most PIPE_BUF bytes
 // is written at once, and dropped if the pipe is full.
-constexpr char kAccessLog[] = R"(  log fd@3 len 2048 format raw local0
-  option dontlognull
-  http-request set-var(txn.agent) req.fhdr(user-agent),bytes(0,256)
-  http-request set-var(txn.owner) var(txn.key),map_beg(@DIR@/owners.map)
-  log-format '%[var(txn.owner)] %[date(0,us)] %ci %ST %B %Ta %HM %[var(txn.scheme)]://%[var(txn.host)]%HPO %HV %{+Q,+E}[var(txn.agent)]'
-)";
+constexpr char kAccessLog[] =
+    "  log fd@3 len 2048 format raw local0\n"
+    "  option dontlognull\n"
+    "  http-request set-var(txn.agent) req.fhdr(user-agent),bytes(0,256)\n"
+    "  http-request set-var(txn.owner) var(txn.key),map_beg(@DIR@/owners.map)\n"
+    "  log-format '%[var(txn.owner)] %[date(0,us)] %ci %ST %B %Ta %HM"
+    " %[var(txn.scheme)]://%[var(txn.host)]%HPO %HV %{+Q,+E}[var(txn.agent)]'\n";
 
 // Only requests without an effect are repeated.
 constexpr char kForwarding[] = R"(  http-request del-header x-forwarded -m beg

@@ -16,7 +16,7 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
 std::string DocumentHash(const Shared<ServiceSpec>& spec, const ApplicationSpec& application);
 
 // The hash that `config --hash` prints, and that a container has as Docker Compose's label. It
-// omits all that a deployment adds to the compose file: pins, assigned ports and the files' content.
+// omits all that a deployment adds to the compose file: pins, assigned ports and file contents.
 std::string ConfigHash(ServiceSpec spec, const ApplicationSpec& application);
 
 }  // namespace keelson::model

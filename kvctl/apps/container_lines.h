@@ -20,7 +20,7 @@ class ContainerLines {
   // Prints the lines for `services` and their jobs to stderr, unless the progress is quiet.
   void Print(Change change, const control::ServiceNames& services) const;
 
-  // Returns the containers that ran at first and have been stopped since, with their hooks' results.
+  // Returns the containers with `pre_stop` hooks that ran at first, in their present state.
   std::vector<control::Container> WithStopHooks(const control::ServiceNames& services) const;
   // FailedPrecondition if a `pre_stop` hook of one of those has failed.
   absl::Status CheckStopHooks(const control::ServiceNames& services) const;

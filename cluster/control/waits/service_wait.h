@@ -38,8 +38,8 @@ Future<std::vector<Container>> WaitForExits(const Context& context, AppId app,
                                             std::vector<std::string> services);
 
 // Returns a container of `service` that runs: the one in `slot`, or else the first. If the service
-// is still being started, it waits for that for up to a minute. Without `slot`, a job of the service
-// is the last resort. NotFound if none runs.
+// is still being started, it waits for that for up to a minute. Without `slot`, a job of the
+// service is the last resort. NotFound if none runs.
 Future<Container> FindRunningContainer(const Context& context, ServiceId service,
                                        std::optional<int64_t> slot);
 

@@ -116,6 +116,7 @@ def images_are_mounted(lab: Lab, _: int) -> str:
     for version in ("1", "2"):
         project.set(VERSION=version)
         expect(project, "up -d")
-        require(compose(project, "exec web cat /other/version").stdout == version + "\n", f"demo:{version} is not mounted")
+        mounted = compose(project, "exec web cat /other/version").stdout
+        require(mounted == version + "\n", f"demo:{version} is not mounted")
     expect(project, "run --rm web ip link show lan", "lan@")
     return "a new image replaces the container"

@@ -43,7 +43,7 @@ class HostProxy {
   agent::Host& host_;
   const Options options_;
   AccessCollector requests_;
-  PortProbe ports_;  // The worker's.
+  PortProbe ports_;         // The worker's.
   haproxy::Memory memory_;  // The worker's while it applies a plan.
   engine::Workers worker_;
   std::optional<HostPlan> plan_;  // The last one that was applied.

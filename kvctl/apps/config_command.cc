@@ -71,7 +71,9 @@ absl::StatusOr<std::string> HashesOf(const Invocation& invocation, compose::Proj
     if (service == application.services.end()) {
       return absl::InvalidArgumentError(absl::StrCat("there is no service \"", name, "\""));
     }
-    absl::StrAppend(&lines, name, " ", model::ConfigHash(*service->second, application), "\n");
+    // Compose's hash is that of the container's label. Keelson's also covers the mounted files.
+    const auto hash = invocation.is_compose() ? model::ConfigHash : model::ContainerHash;
+    absl::StrAppend(&lines, name, " ", hash(*service->second, application), "\n");
   }
   return lines;
 }
@@ -202,8 +204,8 @@ std::vector<Command> ConfigCommands() {
            R"(Merges all files, resolves variables, profiles, `extends` and `include`, and uses the long forms.
 The output is a valid compose file for this directory.
 
-The command makes all checks of `kvctl plan` that need no cluster, and contacts none. For each key that
-has no effect, a line on stderr gives the reason. --no-consistency prints a project that fails the checks.
+The command contacts no cluster, and makes all checks of `kvctl plan` that need none.
+--no-consistency skips them. For each key that has no effect, a line on stderr gives the reason.
 )",
        .examples = R"(  kvctl config                                  compose.yaml of this directory
   kvctl config -f compose.yaml -f prod.yaml     changed by a second file

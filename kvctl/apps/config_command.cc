@@ -72,8 +72,10 @@ absl::StatusOr<std::string> HashesOf(const Invocation& invocation, compose::Proj
       return absl::InvalidArgumentError(absl::StrCat("there is no service \"", name, "\""));
     }
     // Compose's hash is that of the container's label. Keelson's also covers the mounted files.
-    const auto hash = invocation.is_compose() ? model::ConfigHash : model::ContainerHash;
-    absl::StrAppend(&lines, name, " ", hash(*service->second, application), "\n");
+    const std::string hash = invocation.is_compose()
+                                 ? model::ConfigHash(*service->second, application)
+                                 : model::ContainerHash(*service->second, application);
+    absl::StrAppend(&lines, name, " ", hash, "\n");
   }
   return lines;
 }

@@ -163,7 +163,7 @@ ExitCode RunIfUnambiguous(const Command& command, const ParsedFlags& flags, cons
 
 ExitCode RunCompose(const Chosen& chosen, Environment environment);
 
-ExitCode CompleteCompose(Chosen chosen, Environment environment) {
+ExitCode CompleteCompose(Chosen chosen, const Environment& environment) {
   const auto first = chosen.rest.begin() + static_cast<std::ptrdiff_t>(chosen.position);
   const ComposeCompletion completion = CompleteComposeLine({first + 1, chosen.rest.end()});
   for (const std::string& word : completion.candidates) *environment.out << word << "\n";

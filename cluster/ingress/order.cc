@@ -64,7 +64,7 @@ std::optional<std::string> ChallengeRecordOf(const Attempt& attempt) {
 // Returns the name of the TXT record for dns-01, or nothing for http-01.
 absl::StatusOr<std::optional<std::string>> ChooseChallenge(const Attempt& attempt) {
   const Certificate& record = attempt.record;
-  const std::optional<std::string> text_record = ChallengeRecordOf(attempt);
+  std::optional<std::string> text_record = ChallengeRecordOf(attempt);
   if (attempt.name.starts_with("*.")) {
     if (text_record) return text_record;
     return absl::FailedPreconditionError(

@@ -132,7 +132,7 @@ std::set<std::string> TlsNamesOf(const ClusterView& view) {
 std::string CertificateNameFor(const ClusterView& view, const std::string& host) {
   const auto* const own = view.records().Find<Certificate>({host});
   if (own != nullptr && own->source == Certificate::Source::kUser) return host;
-  const std::string wildcard = WildcardOver(host);
+  std::string wildcard = WildcardOver(host);
   const auto* const wider = view.records().Find<Certificate>({wildcard});
   if (wider == nullptr || !wider->for_hosts) return host;
   if (wider->source == Certificate::Source::kUser || own == nullptr) return wildcard;

@@ -35,6 +35,7 @@ std::vector<TemplatedText> TextsOfContainer(const ServiceSpec& spec) {
 std::vector<TemplatedText> TextsOfMounts(const ServiceSpec& spec,
                                          const model::ApplicationSpec& application) {
   std::vector<TemplatedText> texts;
+  texts.reserve(spec.mounts.size());
   for (const model::MountSpec& mount : spec.mounts) {
     texts.push_back({"the mount at " + mount.target, mount.source + mount.target});
   }

@@ -106,5 +106,6 @@ getent passwd keelson >/dev/null ||
 /usr/share/bash-completion/completions/kvctl
 /usr/share/doc/keelson-client
 /usr/share/fish/vendor_completions.d/kvctl.fish
+/usr/share/keelson
 /usr/share/man/man1/kvctl*
 /usr/share/zsh/site-functions/_kvctl

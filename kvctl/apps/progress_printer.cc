@@ -120,11 +120,7 @@ struct ProgressVisitor {
     err << "No image was looked up or built. Each host resolves the names that are not pinned: "
         << event.cause << "\n";
   }
-  void operator()(const control::BuildOutput& event) const {
-    // Compose prints each build to stdout. One that nobody has asked for must not spoil a dump.
-    const bool is_result = invocation.is_compose() && invocation.flags().IsOn("build");
-    (is_result ? invocation.out() : err) << event.text << std::flush;
-  }
+  void operator()(const control::BuildOutput& event) const { err << event.text; }
   void operator()(const control::ImageBuilt& event) const {
     if (invocation.is_compose()) {
       err << " Image " << event.image << " Built\n";

@@ -9,6 +9,7 @@ keelson_library(keelson_net_core
   DEPS keelson_base absl::status absl::statusor absl::strings absl::str_format absl::time)
 
 keelson_library(keelson_listeners SRCS ports/listeners.cc DEPS absl::strings)
+keelson_library(keelson_silence_watch SRCS ports/silence_watch.cc DEPS keelson_base absl::time)
 
 keelson_library(keelson_net
   SRCS commands.cc firewall/conntrack.cc links/container_end.cc links/container_namespaces.cc
@@ -18,4 +19,4 @@ keelson_library(keelson_net
        ports/port_holder.cc ports/port_sharing.cc process/program_id.cc ports/relay.cc ports/relay_pool.cc
        firewall/repair_timer.cc process/socket_stock.cc process/state_file.cc process/state_response.cc
        process/state_saver.cc ports/udp_port.cc
-  DEPS keelson_net_core keelson_listeners keelson_subprocess keelson_worker_pool keelson_asio)
+  DEPS keelson_net_core keelson_listeners keelson_silence_watch keelson_subprocess keelson_worker_pool keelson_asio)

@@ -158,5 +158,49 @@ TEST_F(RelayTest, TheServerIsToldTheClientsAddressWhereThatIsAsked) {
             std::string({static_cast<char>(port >> 8), static_cast<char>(port)}));
 }
 
+TEST_F(RelayTest, OnlyTheConnectionsToASilentContainerAreReset) {
+  targets_->Set({server_.address()});
+  const OwnedFd client = Client();
+  const OwnedFd served = server_.Accept();
+  const auto exchange = [&] {
+    Send(served, "here");
+    return Receive(client, 4);
+  };
+  EXPECT_EQ(exchange(), "here");
+  pool_.Reset({Ipv4{1}});
+  EXPECT_EQ(exchange(), "here");
+  pool_.Reset({server_.address().address});
+  EXPECT_EQ(Receive(client, 1), "!");
+}
+
+TEST_F(RelayTest, TheBytesAfterUrgentDataArrive) {
+  targets_->Set({server_.address()});
+  const OwnedFd client = door_.Connect();
+  Send(client, "one");
+  ASSERT_EQ(::send(client.get(), "!", 1, MSG_OOB), 1);
+  Send(client, "two");
+  pool_.Carry({door_.Accept(SOCK_NONBLOCK), targets_});
+  EXPECT_EQ(Receive(server_.Accept(), 6), "onetwo");
+}
+
+TEST_F(RelayTest, AServerThatSpeaksFirstAndEndsAtOnceIsHeard) {
+  targets_->Set({server_.address()});
+  for (int i = 0; i < 100; ++i) {
+    const OwnedFd client = Client();
+    Send(server_.Accept(), "banner");
+    ASSERT_EQ(Receive(client, 100), "banner");
+  }
+}
+
+TEST_F(RelayTest, AClientThatHasSentMuchAndFinishedBeforeTheConnectionLosesNothing) {
+  targets_->Set({server_.address()});
+  const OwnedFd client = door_.Connect();
+  const std::string content = std::string(20'000, 'x') + "end";
+  Send(client, content);
+  ::shutdown(client.get(), SHUT_WR);
+  pool_.Carry({door_.Accept(SOCK_NONBLOCK), targets_});
+  EXPECT_TRUE(Receive(server_.Accept(), 30'000) == content);
+}
+
 }  // namespace
 }  // namespace keelson::net

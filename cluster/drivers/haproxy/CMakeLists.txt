@@ -1,3 +1,3 @@
 keelson_compile_quickly()
-keelson_library(keelson_haproxy SRCS config.cc frontend.cc proxy.cc replaced_processes.cc runtime.cc silence_watch.cc
-  DEPS keelson_model keelson_subprocess keelson_web)
+keelson_library(keelson_haproxy SRCS config.cc frontend.cc proxy.cc replaced_processes.cc runtime.cc
+  DEPS keelson_model keelson_silence_watch keelson_subprocess keelson_web)

@@ -15,7 +15,7 @@ namespace {
 // Without `noreuseport`, HAProxy could share the ports with another program unnoticed.
 // A buffer must hold all headers of a message. Before 3.1, HAProxy has a fixed window for uploads
 // over HTTP/2. The keep-alives end the connections to a vanished host that have nothing to send;
-// silence_watch.h covers the others.
+// net/ports/silence_watch.h covers the others.
 constexpr char kGlobal[] = R"(global
   description @ID@
   user haproxy

@@ -7,7 +7,7 @@
 #include "absl/time/time.h"
 #include "cluster/drivers/haproxy/replaced_processes.h"
 #include "cluster/drivers/haproxy/runtime.h"
-#include "cluster/drivers/haproxy/silence_watch.h"
+#include "cluster/net/ports/silence_watch.h"
 
 namespace keelson::haproxy {
 
@@ -23,7 +23,7 @@ struct FailedUpdate {
 // The caller keeps it from one call of Apply to the next.
 struct Memory {
   std::optional<FailedUpdate> failed_update = {};
-  SilenceWatch silence = {};
+  net::SilenceWatch silence = {};
   ReplacedProcesses replaced = {};
 };
 

@@ -6,14 +6,14 @@
 #include <set>
 #include <string>
 
-#include "cluster/drivers/haproxy/silence_watch.h"
+#include "cluster/net/ports/silence_watch.h"
 
 namespace keelson::haproxy {
 
 // One thread at a time.
 class ReplacedProcesses {
  public:
-  using Targets = std::map<std::string, SilenceWatch::Target>;  // By address.
+  using Targets = std::map<std::string, net::SilenceWatch::Target>;  // By address.
 
   // `busy` has the servers to which the process has open requests.
   void Add(int process, Targets busy) { busy_[process] = std::move(busy); }

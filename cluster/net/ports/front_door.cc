@@ -14,6 +14,7 @@ namespace keelson::net {
 namespace {
 
 constexpr std::chrono::seconds kRetryEvery{3};
+constexpr std::chrono::seconds kWatchEvery{1};
 constexpr int kAcceptsPerTurn = 32;
 
 OwnedFd OpenSpare() { return OwnedFd(::open("/dev/null", O_RDONLY | O_CLOEXEC)); }
@@ -36,6 +37,7 @@ FrontDoor::FrontDoor(asio::io_context& loop, SocketStock& stock, int relay_threa
       stock_(stock),
       relays_(relay_threads),
       retry_(loop, [this] { OpenMissing(); }),
+      watch_(loop, [this] { EndSilentConnections(); }),
       spare_(OpenSpare()) {}
 
 FrontDoor::~FrontDoor() = default;
@@ -50,10 +52,30 @@ void FrontDoor::Use(const NetworkState& state) {
     port = known != ports_.end() ? std::move(known->second) : std::make_unique<Port>();
     port->wanted = wanted;
     port->targets->Set(wanted.targets);
+    if (wanted.protocol != Protocol::kTcp) continue;
+    for (const std::shared_ptr<Target>& target : port->targets->All()) {
+      if (!state.subnet.Contains(target->address.address)) watched_.insert(target);
+    }
   }
+  if (!watched_.empty() && !std::exchange(is_watching_, true)) watch_.SetIn(kWatchEvery);
   // What is no longer wanted closes before the rest opens: an address may have taken its place.
   ports_ = std::move(next);
   OpenMissing();
+}
+
+void FrontDoor::EndSilentConnections() {
+  std::erase_if(watched_, [](const auto& target) { return target.use_count() == 1; });
+  std::map<std::string, SilenceWatch::Target> busy;
+  for (const std::shared_ptr<Target>& target : watched_) {
+    if (target->open > 0) busy[target->address.address.Text()] = {target->address.port, true};
+  }
+  const auto uptime = std::chrono::steady_clock::now().time_since_epoch();
+  std::set<Ipv4> silent;
+  for (const std::string& text : silence_.Poll(busy, absl::UnixEpoch() + absl::FromChrono(uptime)))
+    silent.insert(Ipv4::Parse(text).value_or(Ipv4()));
+  if (!silent.empty()) relays_.Reset(silent);
+  is_watching_ = !watched_.empty();
+  if (is_watching_) watch_.SetIn(kWatchEvery);
 }
 
 void FrontDoor::OpenMissing() {

@@ -2,18 +2,14 @@
 
 #include <linux/sockios.h>
 #include <netinet/tcp.h>
+#include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <asio/io_context.hpp>
-#include <asio/posix/stream_descriptor.hpp>
-#include <asio/steady_timer.hpp>
 #include <cerrno>
 #include <chrono>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "cluster/net/ports/client_address.h"
 #include "cluster/net/ports/proxy_header.h"
@@ -23,221 +19,199 @@
 namespace keelson::net {
 namespace {
 
-using std::chrono::milliseconds;
-using Socket = asio::posix::stream_descriptor;
-
 // How long a target may be silent before the next one is tried.
-constexpr milliseconds kConnectPatience{2000};
+constexpr int64_t kConnectPatience = 2000;
 // A client waits so long for a service that is just being replaced.
-constexpr milliseconds kHoldFor{5000};
-constexpr milliseconds kTryAgainAfter{200};
+constexpr int64_t kHoldFor = 5000;
+constexpr int64_t kTryAgainAfter = 200;
 
 constexpr size_t kBufferBytes = 65536;
 // Buffers that one connection may fill before others have their turn.
 constexpr int kBuffersPerTurn = 8;
 
-int64_t NowMs() {
-  return std::chrono::duration_cast<milliseconds>(
-             std::chrono::steady_clock::now().time_since_epoch())
-      .count();
+void EnableTcpOption(const OwnedFd& socket, int option) {
+  constexpr int kOn = 1;
+  ::setsockopt(socket.get(), IPPROTO_TCP, option, &kOn, sizeof kOn);
 }
 
-class Relay : public std::enable_shared_from_this<Relay> {
- public:
-  Relay(asio::io_context& loop, RelayOrder order, std::atomic<int>& open)
-      : client_{Socket(loop), {}, false},
-        server_{Socket(loop), {}, false},
-        targets_(std::move(order.targets)),
-        proxy_protocol_(order.proxy_protocol),
-        shown_address_(order.shown_address),
-        open_(open) {
-    Watch(client_, order.client);
-  }
-  ~Relay() { --open_; }
+}  // namespace
 
-  void Start() {
-    if (!client_.socket.is_open()) return;
-    connecting_ = std::make_unique<Connecting>(server_.socket.get_executor());
+int64_t RelayNow() {
+  const auto uptime = std::chrono::steady_clock::now().time_since_epoch();
+  return std::chrono::duration_cast<std::chrono::milliseconds>(uptime).count();
+}
+
+Relay::Relay(RelayOrder order, int epoll, uint64_t id)
+    : epoll_(epoll),
+      id_(id),
+      client_{.socket = std::move(order.client)},
+      targets_(std::move(order.targets)),
+      shown_address_(order.shown_address),
+      connecting_(std::make_unique<Connecting>()) {
+  connecting_->give_up_at = RelayNow() + kHoldFor;
+  if (order.proxy_protocol) {
+    const int client = client_.socket.get();
+    server_.held =
+        ProxyHeader(Protocol::kTcp, SocketAddress::PeerOf(client), SocketAddress::LocalOf(client));
+  }
+  if (ReadFirstBytes() && Watch(client_, 0)) {
     Connect();
+  } else {
+    Close();
   }
+}
 
- private:
-  struct Side {
-    Socket socket;
-    std::string held;  // what the other side sent, and this one has no room for yet
-    bool finished;     // it has sent all that it will
-  };
+// Most clients have sent their request by now. Returns false if the client is gone.
+bool Relay::ReadFirstBytes() {
+  char buffer[4096];
+  const ssize_t size = ::recv(client_.socket.get(), buffer, sizeof buffer, 0);
+  if (size > 0) server_.held.append(buffer, static_cast<size_t>(size));
+  return size >= 0 || errno == EAGAIN;
+}
 
-  // Needed only until a target has answered.
-  struct Connecting {
-    explicit Connecting(const Socket::executor_type& executor) : timer(executor) {}
-
-    asio::steady_timer timer;
-    std::vector<const Target*> tried;
-    int64_t give_up_at = NowMs() + kHoldFor.count();
-    int attempt = 0;  // what ends an earlier one is void
-  };
-
-  // False if the kernel can't watch one more.
-  static bool Watch(Side& side, OwnedFd& socket) {
-    std::error_code error;
-    side.socket.assign(socket.get(), error);
-    if (!error) socket.Release();
-    return !error;
-  }
-
-  void Connect();
-  void OnConnected(int attempt);
-  void OnFailed();
-  void Carry(Side& from, Side& to);
-  void Move(Side& from, Side& to);
-  void Flush(Side& from, Side& to);
-  void Reset(Side& other);
-  void Close();
-
-  Side client_, server_;
-  const std::shared_ptr<TargetList> targets_;
-  TargetUse use_;
-  std::unique_ptr<Connecting> connecting_;
-  const bool proxy_protocol_;
-  const std::optional<Ipv4> shown_address_;
-  std::atomic<int>& open_;
-};
+// False if the kernel can't watch one more.
+bool Relay::Watch(const Side& side, uint16_t number) const {
+  epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLPRI | EPOLLET,
+                    .data = {.u64 = id_ << kSocketBits | number}};
+  return ::epoll_ctl(epoll_, EPOLL_CTL_ADD, side.socket.get(), &event) == 0;
+}
 
 void Relay::Connect() {
-  const int attempt = ++connecting_->attempt;
-  use_ = targets_->Choose(connecting_->tried, NowMs());
-  if (!use_) {
-    if (NowMs() >= connecting_->give_up_at) return Reset(client_);
-    connecting_->tried.clear();
-    connecting_->timer.expires_after(kTryAgainAfter);
-    connecting_->timer.async_wait([self = shared_from_this(), attempt](std::error_code error) {
-      if (!error && self->connecting_->attempt == attempt) self->Connect();
-    });
-    return;
-  }
-  const SocketAddress address((*use_).address.address, (*use_).address.port);
-  OwnedFd socket(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!socket.ok()) return Reset(client_);
-  // Without its address, an outsider would pass for a neighbour.
-  if (shown_address_ && !SendClientAddress(socket.get(), *shown_address_)) return Reset(client_);
-  PrepareTcp(socket.get());
-  if (::connect(socket.get(), &address.any, address.size) != 0 && errno != EINPROGRESS) {
-    return OnFailed();
-  }
-  if (!Watch(server_, socket)) return Reset(client_);
-  connecting_->timer.expires_after(kConnectPatience);
-  connecting_->timer.async_wait([self = shared_from_this(), attempt](std::error_code error) {
-    if (!error && self->connecting_ != nullptr && self->connecting_->attempt == attempt) {
-      self->OnFailed();
+  while ((use_ = targets_->Choose(connecting_->tried, RelayNow()))) {
+    server_.socket = OwnedFd(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    if (!server_.socket.ok()) return Reset(client_);
+    // Without its address, an outsider would pass for a neighbour.
+    if (shown_address_ && !SendClientAddress(server_.socket.get(), *shown_address_))
+      return Reset(client_);
+    EnableTcpOption(server_.socket, TCP_NODELAY);
+    // On a socket that connects, this lets the first data carry the handshake's last ACK.
+    if (!server_.held.empty()) EnableTcpOption(server_.socket, TCP_DEFER_ACCEPT);
+    const SocketAddress address((*use_).address.address, (*use_).address.port);
+    if (::connect(server_.socket.get(), &address.any, address.size) == 0 || errno == EINPROGRESS) {
+      deadline_ = RelayNow() + kConnectPatience;
+      if (++attempt_ == 0 || !Watch(server_, attempt_)) Reset(client_);
+      return;
     }
-  });
-  server_.socket.async_wait(Socket::wait_write,
-                            [self = shared_from_this(), attempt](std::error_code error) {
-                              if (!error) self->OnConnected(attempt);
-                            });
+    NoteFailure();
+  }
+  if (RelayNow() >= connecting_->give_up_at) return Reset(client_);
+  connecting_->tried.clear();
+  deadline_ = RelayNow() + kTryAgainAfter;
 }
 
-void Relay::OnConnected(int attempt) {
-  if (connecting_ == nullptr || connecting_->attempt != attempt) return;
-  int error = 0;
-  socklen_t size = sizeof error;
-  const int server = server_.socket.native_handle();
-  ::getsockopt(server, SOL_SOCKET, SO_ERROR, &error, &size);
-  if (error != 0) return OnFailed();
+void Relay::NoteFailure() {
+  use_.Failed(RelayNow());
+  connecting_->tried.push_back(use_.get());
+  server_.socket = OwnedFd();
+}
+
+void Relay::OnConnected() {
   use_.Answered();
   connecting_.reset();
-  if (shown_address_) StopSendingClientAddress(server);
-  if (proxy_protocol_) {
-    const int client = client_.socket.native_handle();
-    const std::string header =
-        ProxyHeader(Protocol::kTcp, SocketAddress::PeerOf(client), SocketAddress::LocalOf(client));
-    ::send(server, header.data(), header.size(), MSG_NOSIGNAL);
-  }
-  Carry(server_, client_);
-  Move(client_, server_);  // Most clients have sent their request by now.
+  if (shown_address_) StopSendingClientAddress(server_.socket.get());
 }
 
-void Relay::OnFailed() {
-  use_.Failed(NowMs());
-  connecting_->tried.push_back(use_.get());
-  ++connecting_->attempt;
-  std::error_code ignored;
-  if (server_.socket.is_open()) server_.socket.close(ignored);
+void Relay::OnDeadline() {
+  deadline_.reset();
+  // Most connections have ended by now, and have saved the calls for their keep-alives.
+  if (connecting_ == nullptr) return PrepareTcp(server_.socket.get());
+  if (server_.socket.ok()) NoteFailure();
   Connect();
 }
 
-// Waits without a buffer: an idle connection costs little memory.
-void Relay::Carry(Side& from, Side& to) {
-  from.socket.async_wait(Socket::wait_read,
-                         [self = shared_from_this(), &from, &to](std::error_code error) {
-                           if (!error) self->Move(from, to);
-                         });
+void Relay::OnEvents(uint64_t token, uint32_t events) {
+  const auto number = static_cast<uint16_t>(token);
+  if (number != 0 && (number != attempt_ || !server_.socket.ok())) return;
+  const bool has_failed = (events & (EPOLLERR | EPOLLHUP)) != 0;
+  if (number != 0 && connecting_ != nullptr) {
+    if (has_failed) {
+      NoteFailure();
+      return Connect();
+    }
+    OnConnected();
+  }
+  Side& side = number == 0 ? client_ : server_;
+  side.ends |= (events & EPOLLRDHUP) != 0;
+  // A read also stops short at the mark of urgent data.
+  side.must_drain |= side.ends || has_failed || (events & EPOLLPRI) != 0;
+  side.readable |= side.must_drain || (events & EPOLLIN) != 0;
+  side.writable |= has_failed || (events & EPOLLOUT) != 0;
+  if (connecting_ == nullptr) Resume();
 }
 
+void Relay::Resume() {
+  Move(client_, server_);
+  if (!is_closed()) Move(server_, client_);
+}
+
+bool Relay::TakeResumption() { return std::exchange(needs_resumption_, false); }
+
+// The buffer belongs to the thread, so an idle connection costs little memory.
 void Relay::Move(Side& from, Side& to) {
   static thread_local char buffer[kBufferBytes];
-  for (int i = 0; i < kBuffersPerTurn; ++i) {
-    const ssize_t size = ::recv(from.socket.native_handle(), buffer, sizeof buffer, 0);
-    if (size < 0 && errno == EAGAIN) break;
-    if (size < 0) return Reset(to);
-    if (size == 0) {
-      from.finished = true;
-      ::shutdown(to.socket.native_handle(), SHUT_WR);
-      if (to.finished) Close();
+  if (!Flush(from, to)) return;
+  for (int i = 0; from.readable && !from.finished; ++i) {
+    if (i == kBuffersPerTurn) {
+      needs_resumption_ = true;
       return;
     }
-    ssize_t sent =
-        ::send(to.socket.native_handle(), buffer, static_cast<size_t>(size), MSG_NOSIGNAL);
-    if (sent < 0 && errno != EAGAIN) return Reset(from);
-    sent = std::max<ssize_t>(sent, 0);
-    if (sent < size) {
-      to.held.assign(buffer + sent, static_cast<size_t>(size - sent));
-      return Flush(from, to);
+    const ssize_t size = ::recv(from.socket.get(), buffer, sizeof buffer, 0);
+    if (size < 0 && errno != EAGAIN) return Reset(to);
+    from.readable = size > 0 && (from.must_drain || size == static_cast<ssize_t>(sizeof buffer));
+    if (size < 0) return;
+    if (size == 0) {
+      from.finished = true;
+      if (to.finished) return Close();
+      ::shutdown(to.socket.get(), SHUT_WR);
+      return;
     }
-    if (size < static_cast<ssize_t>(sizeof buffer)) break;
+    // If the end follows at once, the last data and the FIN share a packet.
+    const int flags = MSG_NOSIGNAL | (from.ends ? MSG_MORE : 0);
+    const ssize_t sent = ::send(to.socket.get(), buffer, static_cast<size_t>(size), flags);
+    if (sent < 0 && errno != EAGAIN) return Reset(from);
+    if (sent == size) continue;
+    to.held.assign(buffer + std::max<ssize_t>(sent, 0), buffer + size);
+    to.writable = false;
+    return;
   }
-  Carry(from, to);
 }
 
-// Reads nothing more from `from` until `to` has taken what is held for it.
-void Relay::Flush(Side& from, Side& to) {
-  to.socket.async_wait(
-      Socket::wait_write, [self = shared_from_this(), &from, &to](std::error_code error) {
-        if (error) return;
-        const ssize_t sent =
-            ::send(to.socket.native_handle(), to.held.data(), to.held.size(), MSG_NOSIGNAL);
-        if (sent < 0 && errno != EAGAIN) return self->Reset(from);
-        to.held.erase(0, static_cast<size_t>(std::max<ssize_t>(sent, 0)));
-        if (!to.held.empty()) return self->Flush(from, to);
-        std::string().swap(to.held);
-        self->Move(from, to);
-      });
+// Returns true if `to` has taken all that is held for it. Until then, `from` is not read.
+bool Relay::Flush(Side& from, Side& to) {
+  if (to.held.empty()) return true;
+  if (!to.writable) return false;
+  const ssize_t sent = ::send(to.socket.get(), to.held.data(), to.held.size(), MSG_NOSIGNAL);
+  if (sent < 0 && errno != EAGAIN) {
+    Reset(from);
+    return false;
+  }
+  to.held.erase(0, static_cast<size_t>(std::max<ssize_t>(sent, 0)));
+  to.writable = to.held.empty();
+  if (to.held.empty()) std::string().swap(to.held);
+  return to.held.empty();
+}
+
+void Relay::ResetIfServedBy(const std::set<Ipv4>& containers) {
+  if (connecting_ != nullptr || !containers.contains((*use_).address.address)) return;
+  use_.Failed(RelayNow());
+  Reset(client_);
 }
 
 // One side is gone without a proper end, so the other one must not take what it has for the whole.
 // But what is still on its way to the other side is not thrown away.
 void Relay::Reset(Side& other) {
   int unsent = 0;
-  const int socket = other.socket.native_handle();
-  if (::ioctl(socket, SIOCOUTQ, &unsent) == 0 && unsent == 0 && other.held.empty()) {
+  if (::ioctl(other.socket.get(), SIOCOUTQ, &unsent) == 0 && unsent == 0 && other.held.empty()) {
     const linger at_once{1, 0};
-    ::setsockopt(socket, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+    ::setsockopt(other.socket.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
   }
   Close();
 }
 
 void Relay::Close() {
-  std::error_code ignored;
-  client_.socket.close(ignored);
-  server_.socket.close(ignored);
-  if (connecting_ != nullptr) connecting_->timer.cancel();
-}
-
-}  // namespace
-
-void StartRelay(asio::io_context& loop, RelayOrder order, std::atomic<int>& open) {
-  std::make_shared<Relay>(loop, std::move(order), open)->Start();
+  client_.socket = OwnedFd();
+  server_.socket = OwnedFd();
+  deadline_.reset();
 }
 
 }  // namespace keelson::net

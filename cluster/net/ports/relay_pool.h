@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "cluster/net/ports/relay.h"
@@ -19,11 +20,14 @@ class RelayPool {
   // Gives the connection to the thread with the fewest. Call it on one thread only.
   void Carry(RelayOrder order);
 
+  // Resets the connections to these containers.
+  void Reset(const std::set<Ipv4>& containers);
+
   // Connections under way.
   int open() const;
 
  private:
-  struct Worker;
+  class Worker;
   std::vector<std::unique_ptr<Worker>> workers_;
 };
 

@@ -29,6 +29,11 @@ bool TargetList::HasReplaced(const Target* target) {
   return !targets_.empty() && std::none_of(targets_.begin(), targets_.end(), is_same);
 }
 
+std::vector<std::shared_ptr<Target>> TargetList::All() {
+  std::lock_guard lock(mutex_);
+  return targets_;
+}
+
 TargetUse TargetList::Choose(const std::vector<const Target*>& tried, int64_t now_ms) {
   std::lock_guard lock(mutex_);
   std::shared_ptr<Target> best;

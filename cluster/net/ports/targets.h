@@ -58,6 +58,7 @@ class TargetList {
 
   // Whether `target` has left the list, and the list has another one.
   bool HasReplaced(const Target* target);
+  std::vector<std::shared_ptr<Target>> All();
 
  private:
   std::mutex mutex_;

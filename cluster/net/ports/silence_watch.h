@@ -1,9 +1,9 @@
 // Finds the containers whose host has vanished, without asking the store.
 //
-// A connection to such a container gets neither a response nor a reset. HAProxy's own means do not
-// fit: a timeout or `tcp-ut` also ends the requests of a container that is only slow, or reads an
-// upload late. So the watch knocks at a closed port, for which the container's kernel responds
-// however busy its program is.
+// A connection to such a container gets neither a response nor a reset. A timeout does not fit:
+// even TCP_USER_TIMEOUT also ends the requests of a container that is only slow, or reads an upload
+// late. So the watch knocks at a closed port, for which the container's kernel responds however
+// busy its program is.
 #pragma once
 
 #include <deque>
@@ -14,13 +14,13 @@
 #include "absl/time/time.h"
 #include "base/owned_fd.h"
 
-namespace keelson::haproxy {
+namespace keelson::net {
 
 // One thread at a time. No function blocks.
 class SilenceWatch {
  public:
   struct Target {
-    int64_t port = 0;      // Of a route. The container's own firewall may drop the closed one.
+    int64_t port = 0;      // Of its service. The container's own firewall may drop the closed one.
     bool is_busy = false;  // It has open requests.
   };
 
@@ -39,4 +39,4 @@ class SilenceWatch {
   absl::Time last_round_ = absl::InfinitePast();
 };
 
-}  // namespace keelson::haproxy
+}  // namespace keelson::net

@@ -1,4 +1,4 @@
-#include "cluster/drivers/haproxy/silence_watch.h"
+#include "cluster/net/ports/silence_watch.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -10,7 +10,7 @@
 
 #include "base/os.h"
 
-namespace keelson::haproxy {
+namespace keelson::net {
 namespace {
 
 constexpr absl::Duration kRoundInterval = absl::Milliseconds(900);
@@ -81,4 +81,4 @@ std::set<std::string> SilenceWatch::Poll(const std::map<std::string, Target>& ta
   return silent;
 }
 
-}  // namespace keelson::haproxy
+}  // namespace keelson::net

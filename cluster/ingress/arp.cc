@@ -11,6 +11,10 @@
 #include <cerrno>
 #include <cstring>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+
 namespace keelson::ingress {
 
 absl::StatusOr<ArpSocket> ArpSocket::Open() {
@@ -29,15 +33,24 @@ std::optional<ArpSocket::Mac> ArpSocket::MacOf(const std::string& device) const 
 }
 
 absl::Status ArpSocket::Announce(net::Ipv4 address, const std::string& device) const {
+  return Request(address, address, device);
+}
+
+absl::Status ArpSocket::Probe(net::Ipv4 address, const std::string& device) const {
+  return Request(net::Ipv4(), address, device);
+}
+
+absl::Status ArpSocket::Request(net::Ipv4 sender, net::Ipv4 target,
+                                const std::string& device) const {
   const std::optional<Mac> mac = MacOf(device);
   if (!mac) return absl::NotFoundError("there is no device " + device);
   ether_arp packet{};
   packet.ea_hdr = {htons(ARPHRD_ETHER), htons(ETH_P_IP), ETH_ALEN, sizeof(in_addr),
                    htons(ARPOP_REQUEST)};
-  const uint32_t bits = htonl(address.bits);
+  const uint32_t from = htonl(sender.bits), to = htonl(target.bits);
   std::ranges::copy(*mac, packet.arp_sha);
-  std::memcpy(packet.arp_spa, &bits, sizeof(bits));
-  std::memcpy(packet.arp_tpa, &bits, sizeof(bits));
+  std::memcpy(packet.arp_spa, &from, sizeof(from));
+  std::memcpy(packet.arp_tpa, &to, sizeof(to));
 
   sockaddr_ll all{};
   all.sll_family = AF_PACKET;
@@ -51,9 +64,9 @@ absl::Status ArpSocket::Announce(net::Ipv4 address, const std::string& device) c
   return absl::OkStatus();
 }
 
-std::set<std::pair<std::string, std::string>> ArpSocket::TakeAnnouncements() const {
+std::set<ArpSocket::Claim> ArpSocket::TakeClaims() const {
   constexpr int kMaxPackets = 1000;
-  std::set<std::pair<std::string, std::string>> heard;
+  std::set<Claim> heard;
   for (int i = 0; i < kMaxPackets; ++i) {
     ether_arp packet{};
     sockaddr_ll from{};
@@ -62,16 +75,39 @@ std::set<std::pair<std::string, std::string>> ArpSocket::TakeAnnouncements() con
                  &size) < 0)
       break;
     std::array<char, IF_NAMESIZE> device{};
-    if (packet.ea_hdr.ar_op != htons(ARPOP_REQUEST) ||
-        !std::ranges::equal(packet.arp_spa, packet.arp_tpa) ||
+    const bool is_request = packet.ea_hdr.ar_op == htons(ARPOP_REQUEST);
+    if ((is_request && !std::ranges::equal(packet.arp_spa, packet.arp_tpa)) ||
         if_indextoname(static_cast<unsigned>(from.sll_ifindex), device.data()) == nullptr ||
         MacOf(device.data()) == std::to_array(packet.arp_sha))
       continue;
     uint32_t bits = 0;
     std::memcpy(&bits, packet.arp_spa, sizeof(bits));
-    heard.emplace(net::Ipv4{ntohl(bits)}.Text(), device.data());
+    heard.insert({net::Ipv4{ntohl(bits)}.Text(), device.data(), is_request});
   }
   return heard;
+}
+
+std::string ArpSocket::YieldingRules(const std::map<std::string, std::string>& devices) const {
+  const auto hex = [](std::string* out, unsigned char byte) {
+    absl::StrAppendFormat(out, "%02x", byte);
+  };
+  std::string rules;
+  for (const auto& [address, device] : devices) {
+    const std::optional<Mac> mac = MacOf(device);
+    if (!mac) continue;
+    absl::StrAppendFormat(&rules,
+                          "    iif %d arp operation request arp saddr ip %s arp daddr ip %s "
+                          "arp saddr ether != %s update @taken { arp saddr ip }\n",
+                          if_nametoindex(device.c_str()), address, address,
+                          absl::StrJoin(*mac, ":", hex));
+  }
+  return absl::StrCat(R"(table arp keelson_entries {
+  set taken { type ipv4_addr; flags dynamic, timeout; timeout 4s; }
+  chain output { type filter hook output priority 0; arp saddr ip @taken drop; }
+  chain input {
+    type filter hook input priority 0;
+)",
+                      rules, "  }\n}\n");
 }
 
 }  // namespace keelson::ingress

@@ -21,7 +21,9 @@ HeldAddresses::Desired EntryHolder::DesiredNow() const {
     if (entry.method == model::EntryAddress::Method::kDns) continue;
     HeldAddresses::Wanted& wanted = entries[key.name];
     wanted.by_arp = entry.method == model::EntryAddress::Method::kArp;
-    if (const auto* const assignment = view.records().Find<model::EntryAssignment>(key))
+    const auto* const assignment = view.records().Find<model::EntryAssignment>(key);
+    // The provider routes the address to its former holder until the command has succeeded.
+    if (assignment != nullptr && (assignment->applied || assignment->hosts.contains(name_)))
       wanted.assigned = assignment->hosts.contains(name_);
   }
   return desired;

@@ -82,17 +82,33 @@ model::EntryReport HeldAddresses::Reconcile(const Desired& desired) {
     if (!status.ok()) report.errors[address] = std::string(status.message());
     if (status.ok() && devices_.contains(address)) report.held.insert(address);
   }
+  UpdateYieldingRules();
   return report;
+}
+
+// With these rules, a host whose agent has ended yields to its successor. They are written again
+// now and then, because a flush of the firewall removes them.
+void HeldAddresses::UpdateYieldingRules() {
+  std::map<std::string, std::string> by_arp = devices_;
+  std::erase_if(by_arp, [](const auto& one) { return one.second == kLoopbackDevice; });
+  const std::string rules = by_arp.empty() || !arp_.ok() ? "" : arp_->YieldingRules(by_arp);
+  if (rules_ == rules && (rules.empty() || absl::Now() - rules_written_ < absl::Seconds(30)))
+    return;
+  rules_ = rules;
+  rules_written_ = absl::Now();
+  // A kernel without nftables for ARP must still be able to hold the address.
+  const std::string removal = "add table arp keelson_entries\ndelete table arp keelson_entries\n";
+  net::SystemCommands().Run({"nft", "-f", "-"}, removal + rules).IgnoreError();
 }
 
 void HeldAddresses::Listen(bool is_needed) {
   if (!is_needed) arp_ = absl::UnknownError("no address needs ARP");
   if (is_needed && !arp_.ok()) arp_ = ArpSocket::Open();
   if (!arp_.ok()) return;
-  for (const auto& [address, device] : arp_->TakeAnnouncements()) {
+  for (const auto& [address, device, is_announcement] : arp_->TakeClaims()) {
     const auto known = memory_.find(address);
     if (known != memory_.end() && DeviceFor(address, true).value_or("") == device)
-      known->second.rival_heard = absl::Now();
+      (is_announcement ? known->second.rival_heard : known->second.reply_heard) = absl::Now();
   }
 }
 
@@ -105,11 +121,36 @@ absl::StatusOr<std::string> HeldAddresses::DeviceFor(const std::string& address,
   if (!by_arp) return kLoopbackDevice;
   KEELSON_TRY(arp_.status());
   for (const DeviceAddress& own : DeviceAddresses()) {
-    if (own.has_arp && own.subnet.Contains(*parsed) && !own.device.starts_with("keelson"))
-      return own.device;
+    if (!own.has_arp || !own.subnet.Contains(*parsed) || own.device.starts_with("keelson"))
+      continue;
+    const uint32_t host_mask = ~own.subnet.mask().bits;
+    const uint32_t host_bits = parsed->bits & host_mask;
+    if (host_mask > 1 && (host_bits == 0 || host_bits == host_mask))
+      return absl::FailedPreconditionError("it is the first or the last address of its network");
+    return own.device;
   }
   return absl::FailedPreconditionError(
       "none of the host's networks has that address and a working link; in a cloud, use --command");
+}
+
+// A mistyped address may be the router's. An address that was announced is the cluster's, and its
+// former holder may still reply. Returns false until the probes have had time for a reply.
+absl::StatusOr<bool> HeldAddresses::IsKnownToBeFree(const std::string& address,
+                                                    const std::string& device) {
+  constexpr absl::Duration kProbePause = absl::Milliseconds(500);
+  Memory& memory = memory_[address];
+  if (devices_.contains(address) || memory.rival_heard != absl::InfinitePast()) return true;
+  const absl::Time now = absl::Now();
+  const bool has_waited = memory.probed - memory.first_probed >= 2 * kProbePause;
+  if (now - memory.probed >= kProbePause) {
+    KEELSON_TRY(arp_->Probe(net::Ipv4::Parse(address).value_or(net::Ipv4()), device));
+    memory.probed = now;
+    memory.first_probed = std::min(memory.first_probed, now);
+  }
+  // Measured from the last probe, so that a pause of this agent does not pass for silence.
+  if (memory.probed - memory.reply_heard < 6 * kProbePause)
+    return absl::FailedPreconditionError("another machine uses that address; choose a free one");
+  return has_waited;
 }
 
 absl::Status HeldAddresses::ReconcileOne(const std::string& address, const Wanted& wanted,
@@ -129,7 +170,8 @@ absl::Status HeldAddresses::ReconcileOne(const std::string& address, const Wante
   if (holds && !should_hold) KEELSON_TRY(Release(address));
   if (now - memory.failed < kFailurePause) return memory.failure;
   KEELSON_TRY_VALUE(device, DeviceFor(address, wanted.by_arp));
-  if (!should_hold) return absl::OkStatus();
+  KEELSON_TRY_VALUE(is_free, wanted.by_arp ? IsKnownToBeFree(address, device) : true);
+  if (!should_hold || !is_free) return absl::OkStatus();
 
   memory.failure = Hold(address, device);
   if (memory.failure.ok() && wanted.by_arp && has_lease &&

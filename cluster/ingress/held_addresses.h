@@ -32,6 +32,9 @@ class HeldAddresses {
  private:
   struct Memory {
     absl::Time rival_heard = absl::InfinitePast();
+    absl::Time reply_heard = absl::InfinitePast();
+    absl::Time first_probed = absl::InfiniteFuture();
+    absl::Time probed = absl::InfinitePast();
     absl::Time announced = absl::InfinitePast();
     bool has_yielded = false;
     absl::Time failed = absl::InfinitePast();
@@ -40,15 +43,19 @@ class HeldAddresses {
 
   void Listen(bool is_needed);
   absl::StatusOr<std::string> DeviceFor(const std::string& address, bool by_arp) const;
+  absl::StatusOr<bool> IsKnownToBeFree(const std::string& address, const std::string& device);
   absl::Status ReconcileOne(const std::string& address, const Wanted& wanted, bool has_lease);
   absl::Status Hold(const std::string& address, const std::string& device);
   absl::Status Release(const std::string& address);
   absl::Status Save() const;
+  void UpdateYieldingRules();
 
   const std::string path_;
   std::map<std::string, std::string> devices_;  // By held address.
   std::map<std::string, Memory> memory_;
   absl::StatusOr<ArpSocket> arp_;
+  std::optional<std::string> rules_;  // Absent until this agent has replaced those of the last one.
+  absl::Time rules_written_ = absl::InfinitePast();
 };
 
 }  // namespace keelson::ingress

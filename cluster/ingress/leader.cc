@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <memory>
 
 #include "absl/strings/str_join.h"
 #include "base/try.h"
@@ -108,6 +109,13 @@ Attempt Leader::AttemptFor(const std::string& name, const agent::Leadership& lea
   if (const auto* const stored = view.records().Find<model::Certificate>({name}))
     attempt.record = *stored;
   attempt.setting = SettingForRenewal(IngressSettingOf(view), attempt.record, context_.now());
+  // The proxies expect a PROXY header from a trusted host, and the probe sends none.
+  const model::ProxySetting& proxy = attempt.setting.proxy;
+  for (const auto& [host_name, host] : view.hosts()) {
+    if (proxy.proxy_protocol && host.info &&
+        std::ranges::count(proxy.trusted_proxies, host.info->address) > 0)
+      attempt.setting.probe = false;
+  }
   const auto* const served =
       view.records().Find<model::Certificate>({CertificateNameFor(view, name)});
   attempt.is_served = served != nullptr && served->for_hosts;
@@ -159,9 +167,13 @@ agent::Background Leader::RunAttempt(std::string name, agent::Leadership leader)
       KEELSON_AWAIT(context_.Sleep(absl::Milliseconds(150)));
     }
     attempt.issuer = *issuer;
+    const auto contact = std::make_shared<absl::Status>();
+    attempt.on_refused_contact = [contact](const absl::Status& refusal) { *contact = refusal; };
     const auto obtain = [kv = context_.client.kv(), attempt] { return Obtain(kv, attempt); };
     KEELSON_AWAIT_RESULT(obtained, workers_.Run(obtain));
     status = obtained.status();
+    if (!contact->ok())
+      context_.log.Warn("the CA keeps the former contact; check --acme-email", *contact);
   } else if (!absl::IsAborted(status)) {
     const auto record = [attempt, status] { return RecordFailure(attempt, status); };
     KEELSON_AWAIT(workers_.Run(record));

@@ -117,6 +117,8 @@ absl::StatusOr<std::string> RunOrder(const client::Kv& kv, web::Acme& acme,
   Certificate& record = attempt.record;
   record.retry_at = attempt.now() + kServerPause;
   KEELSON_TRY(acme.LogIn());
+  if (!acme.contact_error().ok() && attempt.on_refused_contact)
+    attempt.on_refused_contact(acme.contact_error());
   if (!record.order) KEELSON_TRY(BeginOrder(kv, acme, attempt));
   KEELSON_TRY_VALUE(key, OpenKey(kv, record.for_managers.value_or(model::SealedValue())));
   const auto chain = acme.Complete(record.order.value_or(""), key.RequestFor(attempt.name), dns);

@@ -22,6 +22,8 @@ struct Attempt {
   ProbedHosts hosts = {};
   Zones zones = {};
   std::function<model::Millis()> now = {};
+  // Gets the CA's refusal of a new contact address, which does not fail the attempt.
+  std::function<void(const absl::Status&)> on_refused_contact = {};
   // Fails if this agent no longer leads, or if a user has changed the record.
   std::function<absl::Status(const model::Certificate&)> save = {};
 };

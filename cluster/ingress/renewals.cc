@@ -40,9 +40,9 @@ std::set<std::string> WantedCertificates(const model::ClusterView& view, model::
   return names;
 }
 
-// The revision of the newest zone or binding, either of which may cure a failure.
+// The revision of the newest setting, zone or binding, any of which may cure a failure.
 int64_t CredentialsRevision(const model::ClusterView& view) {
-  int64_t newest = 0;
+  int64_t newest = view.RevisionOf(model::KeyFor<model::IngressSetting>({}));
   for (const auto& [key, zone] : view.records().Of<model::DnsZone>())
     newest = std::max(newest, view.RevisionOf(model::KeyFor<model::DnsZone>(key)));
   for (const auto& [key, issuer] : view.records().Of<model::Issuer>()) {

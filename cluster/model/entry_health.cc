@@ -14,6 +14,21 @@ const Result* FindNewerResult(const ClusterView& view, const std::string& name) 
   return is_newer ? view.records().Find<Result>({name}) : nullptr;
 }
 
+// A host with an error is no candidate, so the scheduler may never choose one.
+RouteProblem ProblemOfUnassignedEntry(const ClusterView& view, const std::string& entry,
+                                      const EntryAddress& setting) {
+  const RouteProblem pending{RouteProblem::Kind::kPending,
+                             "the scheduler has not chosen a host yet"};
+  RouteProblem problem = pending;
+  for (const auto& [name, host] : view.hosts()) {
+    if (!host.live || (!setting.hosts.empty() && !setting.hosts.contains(name))) continue;
+    const std::optional<std::string> error = EntryErrorOn(view, entry, name);
+    if (!error) return pending;
+    problem = {RouteProblem::Kind::kBroken, absl::StrCat(name, " cannot hold it: ", *error)};
+  }
+  return problem;
+}
+
 }  // namespace
 
 std::optional<std::string> ZoneOf(const RecordTables::Table<DnsZone>& zones,
@@ -52,7 +67,7 @@ std::optional<RouteProblem> ProblemOfEntry(const ClusterView& view, const std::s
     return RouteProblem{Kind::kBroken, "none of its hosts is live"};
   const EntryAssignment* const assignment = AssignmentOf(view, entry);
   if (assignment == nullptr || assignment->hosts.empty())
-    return RouteProblem{Kind::kPending, "the scheduler has not chosen a host yet"};
+    return ProblemOfUnassignedEntry(view, entry, setting);
   if (assignment->error) return RouteProblem{Kind::kBroken, *assignment->error};
   if (!assignment->applied) return RouteProblem{Kind::kPending, "the provider is being called"};
 

@@ -175,7 +175,7 @@ std::optional<RouteProblem> ProblemOfCertificate(const Certificate* certificate,
     return absl::FormatTime("%Y-%m-%d %H:%M UTC", absl::FromUnixMillis(time), absl::UTCTimeZone());
   };
   std::string cause = certificate->error.value_or("no renewal has been tried");
-  if (certificate->error)
+  if (certificate->error && certificate->retry_at > 0)
     absl::StrAppend(&cause, " (next attempt: ", text(certificate->retry_at), ")");
   if (certificate->source == Certificate::Source::kUser) cause = "replace it with `kvctl cert add`";
   if (!certificate->for_hosts)

@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/mirror/controllers/status.h"
+#include "cluster/model/dns_records.h"
 #include "cluster/model/move.h"
 #include "cluster/status/problem.h"
 
@@ -70,6 +71,26 @@ GoalState OldCopiesDiscarded(const model::ClusterView& view, const model::AppId&
   return Reached();
 }
 
+// Visitors keep coming to the host until the provider has accepted its successor.
+GoalState EntryAddressesLeft(const model::ClusterView& view, const std::string& host) {
+  for (const auto& [key, entry] : view.records().Of<model::EntryAddress>()) {
+    const std::set<std::string>& allowed = entry.hosts;
+    const auto* const assignment = view.records().Find<model::EntryAssignment>(key);
+    if (assignment == nullptr || (!allowed.empty() && !allowed.contains(host))) continue;
+    const bool has_successor = absl::c_any_of(view.hosts(), [&](const auto& other) {
+      return other.second.live && !other.second.drained() &&
+             (allowed.empty() || allowed.contains(other.first));
+    });
+    if (!has_successor || (assignment->applied && !assignment->hosts.contains(host))) continue;
+    const std::string step =
+        absl::StrCat("the entry address ", key.name, " may still lead to ", host);
+    return UnderWay{.steps = {step},
+                    .timeout = absl::Seconds(45),
+                    .error = absl::FailedPreconditionError(step + "; see `kvctl entry ls`")};
+  }
+  return Reached();
+}
+
 }  // namespace
 
 std::vector<model::ServiceId> RemainingOn(const model::ClusterView& view, const std::string& host) {
@@ -84,7 +105,7 @@ std::vector<model::ServiceId> RemainingOn(const model::ClusterView& view, const 
 
 GoalState Drained(const model::ClusterView& view, const std::string& host, model::Millis now) {
   const std::vector<model::ServiceId> remaining = RemainingOn(view, host);
-  if (remaining.empty()) return Reached();
+  if (remaining.empty()) return EntryAddressesLeft(view, host);
   if (!view.scheduler()) return UnderWay();
   absl::Duration pause;  // The scheduler may wait for so long between two replicas.
   std::set<model::AppId> apps;

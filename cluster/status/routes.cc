@@ -118,6 +118,20 @@ void AddEntryProblems(const model::ClusterView& view, Problems& out) {
   }
 }
 
+void AddZoneProblems(const model::ClusterView& view, Problems& out) {
+  for (const auto& [key, zone] : view.records().Of<model::DnsZone>()) {
+    const model::DnsZoneTest* const test = model::TestOfZone(view, key.name);
+    if (test == nullptr || !test->error) continue;
+    out.push_back(
+        {.kind = Kind::kCertificate,
+         .subject = "zone " + key.name,
+         .cause = absl::StrCat("the zone ", key.name, " has failed its test: ", *test->error),
+         .advice = "Remove the cause, and add the zone again with `kvctl dns add`.",
+         .severity = Severity::kWarning,
+         .why = *test->error});
+  }
+}
+
 }  // namespace
 
 void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problems& out) {
@@ -142,6 +156,7 @@ void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problem
   }
 
   AddEntryProblems(view, out);
+  AddZoneProblems(view, out);
 
   std::set<std::string> names;  // A wildcard serves several routes.
   for (const std::string& host : TlsNamesOf(view)) names.insert(CertificateNameFor(view, host));

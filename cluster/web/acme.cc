@@ -141,7 +141,7 @@ absl::Status Acme::LogIn() {
       absl::StrContains(response->body, *server_.email))
     return absl::OkStatus();
   // The account works with its former contact, so a refusal must not stop the renewals.
-  Post(*account_, update).IgnoreError();
+  contact_error_ = Post(*account_, update).status();
   return absl::OkStatus();
 }
 

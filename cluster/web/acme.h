@@ -54,6 +54,8 @@ class Acme {
 
   // The server has asked not to be called before this time.
   absl::Time retry_at() const { return retry_at_; }
+  // Why LogIn could not change the contact of an existing account, which works without that.
+  const absl::Status& contact_error() const { return contact_error_; }
 
  private:
   absl::StatusOr<Response> Send(const std::string& url, std::optional<std::string> body);
@@ -76,6 +78,7 @@ class Acme {
   JsonValue directory_;
   std::optional<std::string> account_;
   std::optional<std::string> nonce_;
+  absl::Status contact_error_;
   absl::Time retry_at_ = absl::UnixEpoch();
 };
 

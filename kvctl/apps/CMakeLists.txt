@@ -18,6 +18,7 @@ keelson_library(kvctl_apps
     down_command.cc
     drain_command.cc
     edge_output.cc
+    entry_commands.cc
     edit_warning.cc
     events_command.cc
     exec_command.cc
@@ -42,6 +43,7 @@ keelson_library(kvctl_apps
     plan_command.cc
     progress_printer.cc
     project_flags.cc
+    provider_input.cc
     ps_command.cc
     rebalance_command.cc
     remote_terminal.cc

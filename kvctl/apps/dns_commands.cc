@@ -1,53 +1,18 @@
-// dns add, ls, rm; entry add, ls, rm; cert bind, unbind: accounts with providers, and their use.
-#include "absl/strings/ascii.h"
+// dns add, ls, rm; cert bind, unbind: accounts with providers, and their use.
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "base/ip_address.h"
 #include "base/json.h"
-#include "base/try.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/finalized.h"
 #include "cluster/control/routes/dns.h"
 #include "cluster/model/codec.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/edge_output.h"
-#include "kvctl/cli/password.h"
-#include "kvctl/cli/text_input.h"
+#include "kvctl/apps/provider_input.h"
 
 namespace keelson::kvctl {
 namespace {
-
-absl::Status CheckFinalizedForDns(const Invocation& invocation) {
-  return control::RequireFinalized(invocation.client(),
-                                   "the previous release would ignore this setting");
-}
-
-absl::StatusOr<std::string> ReadProviderSecret(Invocation& invocation, const std::string& what) {
-  KEELSON_TRY_VALUE(text, invocation.in_is_terminal()
-                              ? AskPassword(what, invocation.environment()).value_or("")
-                              : ReadTextInput("-", invocation.in()));
-  return std::string(absl::StripAsciiWhitespace(text));
-}
-
-// A command needs no secret, so it reads one only on request.
-absl::StatusOr<std::string> ReadCommandSecret(Invocation& invocation) {
-  if (!invocation.flags().Bool("secret-stdin")) return std::string();
-  KEELSON_TRY_VALUE(secret, ReadProviderSecret(invocation, "Secret"));
-  if (secret.empty()) return absl::InvalidArgumentError("--secret-stdin: the input is empty");
-  return secret;
-}
-
-std::string DomainArgument(const Invocation& invocation) {
-  return absl::AsciiStrToLower(absl::StripSuffix(invocation.arguments()[0], "."));
-}
-
-ExitCode ShowDnsOutcome(Invocation& invocation, const absl::Status& status,
-                        const std::string& message) {
-  if (absl::IsInvalidArgument(status)) return invocation.Misused(std::string(status.message()));
-  return ShowOutcome(invocation, status, message);
-}
 
 absl::StatusOr<model::DnsZone> ZoneOfFlags(const ParsedFlags& flags) {
   using Provider = model::DnsZone::Provider;
@@ -127,69 +92,6 @@ ExitCode RunDnsRm(Invocation& invocation) {
       "The zone is removed. Its records stay as they are.");
 }
 
-std::vector<std::string> HostsOfAssignment(const model::EntryAssignment* assignment) {
-  std::vector<std::string> hosts;
-  if (assignment == nullptr) return hosts;
-  hosts.reserve(assignment->hosts.size());
-  for (const auto& [host, address] : assignment->hosts) hosts.push_back(host);
-  return hosts;
-}
-
-ExitCode RunEntryAdd(Invocation& invocation) {
-  using Method = model::EntryAddress::Method;
-  const ParsedFlags& flags = invocation.flags();
-  if (flags.Bool("arp") && flags.Given("command"))
-    return invocation.Misused("give only one of --arp and --command");
-  if (flags.Given("secret-stdin") && !flags.Given("command"))
-    return invocation.Misused("--secret-stdin needs --command");
-  model::EntryAddress entry{.command = flags.String("command"),
-                            .hosts = {flags.List("hosts").begin(), flags.List("hosts").end()}};
-  if (flags.Bool("arp")) entry.method = Method::kArp;
-  if (flags.Given("command")) entry.method = Method::kCommand;
-  KVCTL_TRY_VALUE(invocation, secret, ReadCommandSecret(invocation));
-  if (const absl::Status ready = CheckFinalizedForDns(invocation); !ready.ok())
-    return invocation.Report(ready);
-
-  const Session session(invocation);
-  const std::string name = DomainArgument(invocation);
-  const auto assignment = control::AddEntry(session.context(), name, entry, secret).Get();
-  const auto hosts = HostsOfAssignment(assignment.ok() ? &*assignment : nullptr);
-  return ShowDnsOutcome(invocation, assignment.status(),
-                        absl::StrCat(name, " leads to ", absl::StrJoin(hosts, ", "), "."));
-}
-
-ExitCode RunEntryLs(Invocation& invocation) {
-  const Session session(invocation);
-  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
-  Answer answer{.columns = {"ADDRESS", "METHOD", "HOSTS", "PROBLEM"}};
-  JsonArray array;
-  for (const auto& [key, entry] : view.records().Of<model::EntryAddress>()) {
-    const auto hosts = HostsOfAssignment(view.records().Find<model::EntryAssignment>(key));
-    const std::string problem =
-        ProblemOfEntry(view, key.name).value_or(model::RouteProblem()).message;
-    const std::string method = model::Encode(entry.method).text;
-    answer.rows.push_back({key.name, method, absl::StrJoin(hosts, ", "), problem});
-    absl::StrAppend(&answer.plain, key.name, "\n");
-    array.Raw(JsonObject()
-                  .Text("name", key.name)
-                  .Text("method", method)
-                  .SomeText("command", entry.command)
-                  .Raw("hosts", ToJson(JsonValue::Texts(hosts)))
-                  .SomeText("problem", problem)
-                  .Done());
-  }
-  answer.json = JsonObject().Raw("entries", array.Done()).Done();
-  return session.ShowListing(answer);
-}
-
-ExitCode RunEntryRm(Invocation& invocation) {
-  const Session session(invocation);
-  return ShowOutcome(
-      invocation,
-      control::RemoveEntry(session.context(), DomainArgument(invocation)).Get().status(),
-      "The entry address is removed.");
-}
-
 ExitCode RunCertBind(Invocation& invocation) {
   KVCTL_TRY_VALUE(invocation, key, ReadProviderSecret(invocation, "HMAC key"));
   if (const absl::Status ready = CheckFinalizedForDns(invocation); !ready.ok())
@@ -205,11 +107,6 @@ ExitCode RunCertUnbind(Invocation& invocation) {
   const auto url = control::UnbindAccount(session.context()).Get();
   return ShowOutcome(invocation, url.status(),
                      "The binding for " + url.value_or("") + " is removed.");
-}
-
-FlagSpec SecretStdinFlag() {
-  return {"secret-stdin", FlagSpec::Kind::kBool, "",
-          "Store the standard input encrypted, as the standard input of the command"};
 }
 
 }  // namespace
@@ -250,46 +147,12 @@ cluster has added and removed a test record. It needs an admin.
       {.name = "dns rm",
        .arguments = "ZONE",
        .summary = "Remove a DNS zone and its credentials",
-       .details = "Its wildcard certificates can no longer be renewed.\n",
+       .details = "It refuses a zone that an entry address or the certificate of a wildcard route "
+                  "needs.\n",
        .examples = "  kvctl dns rm example.com\n",
        .min_arguments = 1,
        .max_arguments = 1,
        .run = RunDnsRm}};
-}
-
-std::vector<Command> EntryCommands() {
-  return {
-      {.name = "entry add",
-       .arguments = "NAME|ADDRESS",
-       .summary = "Keep a domain name or an IP address on healthy hosts",
-       .details =
-           R"(For a name, the cluster replaces its A records with the addresses of the healthy hosts. An IPv4
-address is held by one healthy host, and moves if that host is lost. It needs an admin.
-)",
-       .examples = "  kvctl entry add shop.example.com\n  kvctl entry add 192.168.1.50 --arp\n",
-       .flags = {{"arp", FlagSpec::Kind::kBool, "",
-                  "Announce the address on the hosts' local network"},
-                 {"command", FlagSpec::Kind::kString, "COMMAND",
-                  "A shell command that makes the provider route the address to a host"},
-                 SecretStdinFlag(),
-                 {"hosts", FlagSpec::Kind::kList, "HOST,...", "Use only these hosts"}},
-       .min_arguments = 1,
-       .max_arguments = 1,
-       .run = RunEntryAdd},
-      {.name = "entry ls",
-       .summary = "List the entry addresses",
-       .details = "HOSTS names the hosts to which an address leads.\n",
-       .examples = "  kvctl entry ls\n",
-       .default_output = OutputFormat::kTable,
-       .run = RunEntryLs},
-      {.name = "entry rm",
-       .arguments = "NAME|ADDRESS",
-       .summary = "Remove an entry address",
-       .details = "A name keeps its present records. An IP address is removed from its host.\n",
-       .examples = "  kvctl entry rm 192.168.1.50\n",
-       .min_arguments = 1,
-       .max_arguments = 1,
-       .run = RunEntryRm}};
 }
 
 std::vector<Command> BindingCommands() {

@@ -29,9 +29,10 @@ std::vector<FlagSpec> WithProxyFlags(std::vector<FlagSpec> flags) {
   constexpr auto kBool = FlagSpec::Kind::kBool;
   flags.insert(
       flags.end(),
-      {{"trusted-proxies", kString, "RANGE,...",
+      {{"trusted-proxies", FlagSpec::Kind::kList, "RANGE,...",
         "The load balancers or CDN that may name a client; \"\" means none"},
-       {"client-header", kString, "NAME", "The header in which they do so, if not X-Forwarded-For"},
+       {"client-header", kString, "NAME",
+        "The header in which they do so, such as X-Forwarded-For"},
        {"proxy-protocol", kBool, "", "They do so by the PROXY protocol instead of a header"},
        {"access-log", kBool, "", "Keep the log that `kvctl logs --access` prints"}});
   return flags;
@@ -41,7 +42,7 @@ void ApplyProxyFlags(const ParsedFlags& flags, model::ProxySetting* setting) {
   const model::ProxySetting defaults;
   if (flags.Given("access-log")) setting->access_log = flags.Bool("access-log");
   if (flags.Given("trusted-proxies")) {
-    setting->trusted_proxies = absl::StrSplit(flags.String("trusted-proxies"),
+    setting->trusted_proxies = absl::StrSplit(absl::StrJoin(flags.List("trusted-proxies"), ","),
                                               absl::ByAnyChar(", \r\n"), absl::SkipEmpty());
     if (setting->trusted_proxies.empty()) *setting = {.access_log = setting->access_log};
   }
@@ -64,10 +65,18 @@ absl::Status CheckProxyFlags(const Session& session) {
   if (const auto fault = FaultOf(setting)) return absl::InvalidArgumentError(*fault);
   KEELSON_TRY_VALUE(view, control::ReadCluster(session.context()).Get());
   setting = IngressSettingOf(view).proxy;
+  const bool is_first = setting.trusted_proxies.empty();
   ApplyProxyFlags(flags, &setting);
+  const bool names_method = flags.Given("client-header") || flags.Bool("proxy-protocol");
+  // A balancer that passes TCP on would let every visitor write the header.
+  if (is_first && !setting.trusted_proxies.empty() && !names_method) {
+    return absl::InvalidArgumentError(
+        "say how the proxies name the client: add --client-header X-Forwarded-For if they speak "
+        "HTTP, or --proxy-protocol if they pass TCP on");
+  }
   if (!setting.trusted_proxies.empty())
     return control::CheckTrustedProxies(session.context()).Get().status();
-  if (!flags.Given("client-header") && !flags.Bool("proxy-protocol")) return absl::OkStatus();
+  if (!names_method) return absl::OkStatus();
   return absl::InvalidArgumentError("--client-header and --proxy-protocol need --trusted-proxies");
 }
 
@@ -145,11 +154,13 @@ ExitCode RunIngressSet(Invocation& invocation) {
     return invocation.Misused("--acme-url must begin with https://");
   if (!email.empty() && !absl::StrContains(email, '@'))
     return invocation.Misused("--acme-email must be an e-mail address");
+  bool drops_ca = false;
   const auto edit = [&](model::IngressSetting& setting) {
     if (flags.Given("labels")) setting.labels = flags.Bool("labels");
     if (flags.Given("probe")) setting.probe = flags.Bool("probe");
     if (flags.Given("acme-url"))
       setting.acme_url = url.empty() ? model::IngressSetting().acme_url : url;
+    drops_ca = flags.Given("acme-url") && !flags.Given("acme-cacert") && !setting.acme_ca.empty();
     if (flags.Given("acme-url") || flags.Given("acme-cacert")) setting.acme_ca = *ca;
     if (flags.Given("acme-email")) setting.acme_email = email;
     ApplyProxyFlags(flags, &setting.proxy);
@@ -162,6 +173,9 @@ ExitCode RunIngressSet(Invocation& invocation) {
     return session.ReportFailedChange(safe);
   const auto setting = control::EditIngressSetting(session.context(), edit).Get();
   if (!setting.ok()) return session.ReportFailedChange(setting.status());
+  if (drops_ca)
+    invocation.err()
+        << "warning: the former --acme-cacert is removed; give it again if it applies\n";
   if (flags.Bool("replace-certificates")) {
     const auto asked = control::ReplaceCertificatesOfOtherCas(session.context()).Get();
     if (!asked.ok()) return session.ReportFailedChange(asked.status());

@@ -22,6 +22,8 @@ absl::StatusOr<std::optional<api::LogOptions>> LogOptionsOf(const Invocation& in
   }
   if (flags.IsOn("access") && (flags.IsOn("previous") || flags.Given("index")))
     return absl::InvalidArgumentError("--previous and --index cannot be combined with --access");
+  if (flags.IsOn("access") && flags.Given("output") && flags.String("output") != "simple")
+    return absl::InvalidArgumentError("the access log has only one format; leave out -o");
   if (!flags.String("since").empty()) {
     KEELSON_TRY_VALUE(since, ParseMoment(flags.String("since"), absl::Now()));
     options.since = absl::ToUnixSeconds(since);

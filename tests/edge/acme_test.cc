@@ -22,6 +22,8 @@ class AcmeTest : public ::testing::Test {
     if (!payload.empty()) posts_.push_back(request.url + " " + payload);
     if (request.url == "/new" && absl::StrContains(payload, "taken"))
       return web::Response{.status = 409};
+    if (request.url == "/order" && absl::StrContains(payload, "contact"))
+      return web::Response{400, headers_, R"({"detail":"forbidden domain"})"};
     if (request.url.starts_with("/challenge/")) pages_["/order"] = R"({"status":"valid"})";
     return web::Response{200, headers_, pages_[request.url]};
   }
@@ -37,6 +39,13 @@ class AcmeTest : public ::testing::Test {
   bool is_down_ = false;
   web::Acme acme_{{"/directory"}, web::Key::Generate(), std::bind_front(&AcmeTest::Respond, this)};
 };
+
+TEST_F(AcmeTest, ARefusedContactIsReportedButDoesNotStopTheAccount) {
+  web::Acme acme({.directory = "/directory", .email = "ops@example.com"}, web::Key::Generate(),
+                 [this](const web::Request& request) { return Respond(request); });
+  EXPECT_EQ(acme.LogIn(), absl::OkStatus());
+  EXPECT_THAT(acme.contact_error().ToString(), HasSubstr("forbidden domain"));
+}
 
 TEST_F(AcmeTest, AFailedFinalizationShowsTheOrdersError) {
   pages_["/order"] = R"({"status":"invalid","error":{"detail":"CAA forbids it"}})";

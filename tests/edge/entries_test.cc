@@ -54,6 +54,20 @@ TEST_F(EntriesTest, ANameFollowsTheLiveHostsAndIsNeverEmpty) {
   EXPECT_EQ(Decide(), "none");
 }
 
+TEST_F(EntriesTest, AnAddressThatNoHostCanHoldNamesTheCause) {
+  view_.Store({kEntry}, model::EntryAddress{.method = Method::kArp});
+  for (const char* const host : {"h1", "h2", "h3"})
+    view_.Store({.scope = host}, model::EntryReport{.errors = {{kEntry, "it is in use"}}});
+  EXPECT_EQ(Decide(), "none");
+  EXPECT_THAT(Problem(), HasSubstr("it is in use"));
+}
+
+TEST_F(EntriesTest, AHostWithAnOlderAgentGetsNoAddress) {
+  view_.Put(model::InfoKey("h1"), ToJson(model::HostInfo{.address = "10.0.0.1"}));
+  view_.Store({kEntry}, model::EntryAddress());
+  EXPECT_EQ(Decide(), "10.0.0.2 10.0.0.3");
+}
+
 TEST_F(EntriesTest, AFailingProxyLeavesTheNameUnlessAllFail) {
   view_.Store({kEntry}, model::EntryAddress());
   Decide();

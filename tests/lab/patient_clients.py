@@ -2,6 +2,7 @@
 
 usage: patient_clients.py ADDRESS
 shop.test has a container on every host, doomed.test only on the host that will be lost, and slow.test on a healthy one.
+The ports 8081 and 8082 lead to the containers of doomed.test and slow.test without a route.
 After SIGTERM it waits for the requests to slow.test. It then prints as JSON how long each kind of client has waited
 at most, and the status of each of those requests.
 """
@@ -71,9 +72,11 @@ def main(address: str) -> None:
     repeated = [("get", partial(request, connect(), "shop.test", 0)) for _ in range(8)]
     repeated += [("post", partial(request, connect(), "shop.test", 100_000)) for _ in range(4)]
     repeated += [("poll", partial(request, connect(), "doomed.test", 0, 2)),
+                 ("port", partial(request, connect(8081), "doomed.test", 0, 2)),
                  ("websocket", partial(echo, open_websocket(address, "doomed.test")))]
     slow = [threading.Thread(target=once, args=one) for one in (
         ("response", partial(request, connect(), "slow.test", 0, BUSY_SECONDS)),
+        ("port", partial(request, connect(8082), "slow.test", 50 << 20, BUSY_SECONDS)),
         ("upload", partial(request, connect(), "slow.test", 50 << 20, BUSY_SECONDS)),
         ("websocket", partial(echo, open_websocket(address, "slow.test"), BUSY_SECONDS)))]
     signal.signal(signal.SIGTERM, lambda *_: ends.set())

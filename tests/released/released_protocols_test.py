@@ -71,6 +71,24 @@ class ReleasedProtocolsTest(servers.ClusterTest):
         self.serve()
         self.expect_everything()
 
+    def test_what_the_release_would_get_wrong_waits_for_the_finalize(self):
+        self.member.data_dir = str(self.dir / "d")
+        self.serve()
+        lines = ["dns add example.com --command true", "entry add 192.0.2.7 --arp", "cert bind id",
+                 "ingress set --trusted-proxies 192.0.2.1 --proxy-protocol"]
+        for name, keys, flags in (("swarm", "", " --swarm"),
+                                  ("wildcard", 'x-ports: ["*.example.com:80"]', ""),
+                                  ("redirect", "x-ports: [{host: a.example.com, redirect: example.com}]", ""),
+                                  ("mount", "volumes: [{type: image, source: other, target: /other}]", "")):
+            (self.dir / f"{name}.yaml").write_text(f"name: {name}\nservices: {{web: {{image: web, {keys}}}}}\n")
+            lines.append(f"up --detach --file {self.dir / name}.yaml{flags}")
+        for line in lines:
+            with self.subTest(line):
+                done = subprocess.run([os.path.join(self.cluster.bin, "kvctl"), "--endpoints", self.member.endpoint, *line.split()],
+                                      input="a2V5", capture_output=True, text=True, timeout=60)
+                self.assertNotEqual(done.returncode, 0)
+                self.assertIn("`kvctl upgrade --finalize` first", done.stderr)
+
     def test_sequence_numbers_continue_and_a_session_still_owns_its_znodes(self):
         self.member.data_dir = str(self.dir / "d")
         self.serve()

@@ -11,6 +11,7 @@
 #include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/public_address.h"
+#include "cluster/model/route_health.h"
 #include "cluster/net/ipv4.h"
 #include "cluster/web/http.h"
 
@@ -72,6 +73,16 @@ std::optional<std::string> FaultOfEntry(const model::ClusterView& view, const st
   return std::nullopt;
 }
 
+bool IsPublicIpv4(const std::string& text) {
+  const std::optional<net::Ipv4> address = net::Ipv4::Parse(text);
+  if (!address) return false;
+  for (const char* const range :
+       {"10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"}) {
+    if (net::Subnet::Parse(range).value_or(net::Subnet()).Contains(*address)) return false;
+  }
+  return true;
+}
+
 absl::Status CheckAgentsKnowDns(const model::ClusterView& view) {
   for (const auto& [name, host] : view.hosts()) {
     if (!host.live || !host.info || host.info->features.contains(model::kDnsFeature)) continue;
@@ -104,6 +115,51 @@ Future<Done> CommitIfPresent(const Context& context, std::string key, client::Tx
   co_return Refused(absl::NotFoundError(absent));
 }
 
+// Writes the zone and its secret as `before` has them, unless another user has changed the zone
+// since `revision`. Returns false if it has written nothing.
+Future<bool> RestoreWorkingZone(const Context& context, const model::ClusterView& before,
+                                std::string name, int64_t revision) {
+  const model::DnsZoneTest* const test = model::TestOfZone(before, name);
+  if (test == nullptr || test->error) co_return false;
+  const std::string key = model::KeyFor<model::DnsZone>({name});
+  const std::string secret_name = model::Issuer::kDnsPrefix + name;
+  const auto* const secret = before.records().Find<model::Issuer>({secret_name});
+  client::Txn txn;
+  txn.If(client::Compare::ModRevision(key).Equals(revision))
+      .Then(
+          client::Op::Put(key, model::EncodeText(before.records().Of<model::DnsZone>().at({name}))))
+      .Then(secret != nullptr ? client::Op::Put(model::KeyFor<model::Issuer>({secret_name}),
+                                                model::EncodeText(*secret))
+                              : DeletionOf<model::Issuer>(secret_name));
+  KEELSON_AWAIT_VALUE(result, context.client.kv().CommitAsync(txn));
+  co_return result.succeeded;
+}
+
+// Names something that only the zone `name` keeps working, and says how to remove it.
+std::optional<std::string> UserOfZone(const model::ClusterView& view, const std::string& name) {
+  auto others = view.records().Of<model::DnsZone>();
+  others.erase({name});
+  const auto needs_it = [&](const std::string& domain) {
+    return model::ZoneOf(view.records().Of<model::DnsZone>(), domain) &&
+           !model::ZoneOf(others, domain);
+  };
+  for (const auto& [key, entry] : view.records().Of<model::EntryAddress>()) {
+    if (entry.method == model::EntryAddress::Method::kDns && needs_it(key.name))
+      return "the entry address " + key.name +
+             " needs the zone; remove it with `kvctl entry rm` first";
+  }
+  for (const std::string& host : TlsNamesOf(view)) {
+    const auto* const certificate = view.records().Find<model::Certificate>({host});
+    if (host.starts_with("*.") && needs_it(host) && certificate != nullptr &&
+        certificate->for_hosts && certificate->source == model::Certificate::Source::kAcme) {
+      return "the certificate of " + host +
+             " needs the zone for its renewal; first remove its route, or add a certificate with "
+             "`kvctl cert add`";
+    }
+  }
+  return std::nullopt;
+}
+
 UnderWay AwaitingScheduler(const std::string& step) {
   return {.steps = {step},
           .timeout = absl::Seconds(90),
@@ -123,31 +179,29 @@ Future<Done> AddZone(const Context& context, std::string name, model::DnsZone zo
   client::Txn txn;
   txn.Then(write).Then(
       client::Op::Put(model::KeyFor<model::DnsZone>({name}), model::EncodeText(zone)));
-  KEELSON_AWAIT_OK(context.client.kv().CommitAsync(txn));
+  KEELSON_AWAIT_VALUE(stored, context.client.kv().CommitAsync(txn));
 
-  const auto tested = [&name](const model::ClusterView& view) -> GoalState {
+  std::optional<std::string> error;
+  const auto tested = [&](const model::ClusterView& view) -> GoalState {
     const model::DnsZoneTest* const test = model::TestOfZone(view, name);
     if (test == nullptr) return AwaitingScheduler("the scheduler has not tested the zone yet");
-    if (!test->error) return Reached();
-    return Blocked{absl::FailedPreconditionError("the zone is stored, but its test has failed: " +
-                                                 *test->error)};
+    error = test->error;
+    return Reached();
   };
   ClusterWatch watch(context);
   KEELSON_AWAIT_OK(watch.WaitFor(tested));
-  co_return Done();
+  if (!error) co_return Done();
+  KEELSON_AWAIT_VALUE(restored, RestoreWorkingZone(context, before, name, stored.header.revision));
+  co_return absl::FailedPreconditionError(
+      absl::StrCat(restored ? "the zone keeps its former settings, because the test has failed: "
+                            : "the zone is stored, but its test has failed: ",
+                   *error));
 }
 
 Future<Done> RemoveZone(const Context& context, std::string name) {
   KEELSON_AWAIT_VALUE(view, ReadCluster(context));
-  auto others = view.records().Of<model::DnsZone>();
-  const bool exists = others.erase({name}) > 0;
-  for (const auto& [key, entry] : view.records().Of<model::EntryAddress>()) {
-    if (!exists || entry.method != model::EntryAddress::Method::kDns ||
-        model::ZoneOf(others, key.name))
-      continue;
-    co_return Refused(absl::FailedPreconditionError(absl::StrCat(
-        "the entry address ", key.name, " needs the zone; remove it with `kvctl entry rm` first")));
-  }
+  if (const auto user = UserOfZone(view, name))
+    co_return Refused(absl::FailedPreconditionError(*user));
   client::Txn txn;
   txn.Then(DeletionOf<model::DnsZone>(name))
       .Then(DeletionOf<model::DnsZoneTest>(name))
@@ -156,6 +210,22 @@ Future<Done> RemoveZone(const Context& context, std::string name) {
   const std::string absent = "there is no zone " + name + "; `kvctl dns ls` lists them";
   KEELSON_AWAIT_OK(CommitIfPresent(context, key, txn, absent));
   co_return Done();
+}
+
+absl::Status CheckNameStaysPublic(const model::ClusterView& view, const std::string& name,
+                                  const model::EntryAddress& entry,
+                                  const std::vector<std::string>& present) {
+  const auto outside = std::ranges::find_if(present, IsPublicIpv4);
+  if (outside == present.end()) return absl::OkStatus();
+  for (const auto& [host_name, host] : view.hosts()) {
+    if (!host.info || (!entry.hosts.empty() && !entry.hosts.contains(host_name))) continue;
+    if (IsPublicIpv4(model::PublicAddressOf(host.settings).value_or(host.info->address)))
+      return absl::OkStatus();
+  }
+  return Refused(absl::FailedPreconditionError(
+      absl::StrCat(name, " leads to ", *outside,
+                   ", but the hosts have only private addresses; run `kvctl node label HOST ",
+                   model::kPublicAddressLabel, "=ADDRESS` for each, or add --force")));
 }
 
 Future<model::EntryAssignment> AddEntry(const Context& context, std::string name,

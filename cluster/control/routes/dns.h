@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "cluster/control/context.h"
 #include "cluster/model/entry_health.h"
@@ -15,6 +16,11 @@ namespace keelson::control {
 Future<Done> AddZone(const Context& context, std::string name, model::DnsZone zone,
                      std::string secret);
 Future<Done> RemoveZone(const Context& context, std::string name);
+
+// Refuses to replace a public one among the name's `present` addresses with only private ones.
+absl::Status CheckNameStaysPublic(const model::ClusterView& view, const std::string& name,
+                                  const model::EntryAddress& entry,
+                                  const std::vector<std::string>& present);
 
 // Stores the entry address, and yields its assignment once that is in effect.
 Future<model::EntryAssignment> AddEntry(const Context& context, std::string name,

@@ -64,9 +64,13 @@ class UpdatedZone final : public Zone {
     }
     KEELSON_TRY(result.status());
     if (result->end == SubprocessResult::End::kSucceeded) return absl::OkStatus();
+    const char* const advice =
+        absl::StrContains(result->first_error_line, "TSIG")
+            ? "; check the secret, --key-name, --key-algorithm, and that the server has this zone"
+            : "";
     return absl::UnavailableError(
         absl::StrCat("the update of ", zone_, " at ", record_.server,
-                     " fails: ", WithoutSecret(result->first_error_line, secret_)));
+                     " fails: ", WithoutSecret(result->first_error_line, secret_), advice));
   }
 
   const std::string zone_;

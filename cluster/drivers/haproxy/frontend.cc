@@ -46,6 +46,11 @@ constexpr char kForwardedScheme[] =
   http-request set-var(txn.scheme) str(http) if trusted { req.hdr(x-forwarded-proto,-1) -i http ws }
 )";
 
+// Some balancers append the client's port, and `hdr_ip` does not read an IPv6 address in brackets.
+constexpr char kWithoutBrackets[] =
+    R"(  http-request replace-value @HEADER@ '^\[([0-9A-Fa-f:.]+)\](:[0-9]+)?$' '\1' if trusted
+)";
+
 // Each hop changes `src`, so the first address that is not trusted ends the walk from the right. An
 // entry that is no address must end it too, because the client may have written the next one.
 constexpr char kHop[] =
@@ -109,7 +114,8 @@ std::string ClientRules(const model::ProxySetting& setting) {
   if (setting.trusted_proxies.empty()) return "";
   if (setting.proxy_protocol) return kSchemeByDestination;
   const std::string header = absl::AsciiStrToLower(setting.client_header);
-  std::string text = kForwardedScheme;
+  std::string text =
+      kForwardedScheme + absl::StrReplaceAll(kWithoutBrackets, {{"@HEADER@", header}});
   for (int hop = 1; hop <= kMaxHops; ++hop)
     text += absl::StrReplaceAll(kHop, {{"@HEADER@", header}, {"@N@", absl::StrCat(hop)}});
   // An application may read this header itself, and many read `_` as `-`.

@@ -27,6 +27,14 @@ def holders(lab: Lab, address: str) -> list[Host]:
     return [host for host in lab.hosts if host.is_on and f" {address}/" in host.run("ip", "-o", "address").stdout]
 
 
+def responders(lab: Lab) -> set[str]:
+    """The hosts that respond to an ARP request for the address."""
+    replies = lab.user.run("busybox", "arping", "-b", "-c", "2", "-w", "2", "-I", "eth0", BY_ARP, check=False).stdout
+    lines = [line for line in replies.lower().splitlines() if "reply" in line]
+    macs = {host.name: host.run("ip", "-brief", "link", "show", "eth0").stdout.split()[2] for host in lab.hosts}
+    return {name for name, mac in macs.items() if any(mac in line for line in lines)}
+
+
 def is_served_by(lab: Lab, address: str, host: Host) -> bool:
     return holders(lab, address) == [host] and serves(lab, address)
 
@@ -60,11 +68,14 @@ def entry_address(programs: Path) -> str:
         all_seconds = time.monotonic() - begin
         lab.user.kill("load")
         require(seconds < 15, f"the address serves again after {seconds:.1f} s")
+        require(all_seconds < 15, f"the providers are called after {all_seconds:.1f} s")
 
         nothing_is_withdrawn_without_a_quorum(lab, knot)
         lab.power_on()
         wait_until("the name has all hosts", lambda: len(knot.records(NAME, "A")) == 3, 60)
         a_holder_that_is_cut_off_yields(lab)
+        a_holder_without_an_agent_yields(lab)
+        a_drained_holder_serves_until_the_command_succeeds(lab)
         for address in (BY_ARP, BY_COMMAND):
             lab.kvctl("entry", "rm", address)
         wait_until("no host has an address", lambda: not holders(lab, BY_ARP) + holders(lab, BY_COMMAND), 30)
@@ -73,21 +84,29 @@ def entry_address(programs: Path) -> str:
 
 def wrong_entries_are_refused(lab: Lab) -> None:
     for words, text in (((NAME,), "kvctl dns add"), ((lab["h1"].address, "--arp"), "belongs to h1"),
+                        ((lab.user.address, "--arp"), "another machine uses"), (("10.99.0.255", "--arp"), "last address"),
                         ((BY_COMMAND, "--arp"), "none of the host's networks"),
                         ((BY_COMMAND, "--command", "echo no quota >&2; false"), "no quota")):
         done = lab.kvctl("entry", "add", *words, check=False)
         require(done.returncode != 0 and text in done.stderr, str(done))
     require("no quota" in lab.kvctl("doctor", check=False).stdout, "doctor does not show the failing command")
+    require(not holders(lab, lab.user.address), "a host has taken the address of another machine")
+    for address in (lab.user.address, "10.99.0.255"):
+        lab.kvctl("entry", "rm", address)
 
 
 def add_entries(lab: Lab, knot: Knot, holder: Host) -> None:
     knot.add(NAME, "A", "192.0.2.1")
     lab.kvctl("dns", "add", "example.com", *knot.flags, stdin=knot.secret)
     knot.add("alias.example.com", "CNAME", f"{NAME}.")
-    refused = lab.kvctl("entry", "add", "alias.example.com", check=False)
+    refused = lab.kvctl("entry", "add", "alias.example.com", "--force", check=False)
     require(refused.returncode == 1 and "CNAME" in refused.stderr, str(refused))
     lab.kvctl("entry", "rm", "alias.example.com")
-    lab.kvctl("entry", "add", NAME)
+    refused = lab.kvctl("entry", "add", NAME, check=False)
+    require("only private addresses" in refused.stderr and knot.records(NAME, "A") == {"192.0.2.1"}, str(refused))
+    refused = lab.kvctl("dns", "add", "example.com", *knot.flags, stdin="d3Jvbmc=", check=False)
+    require(refused.returncode == 1 and "keeps its former settings" in refused.stderr, str(refused))
+    lab.kvctl("entry", "add", NAME, "--force")
     require(knot.records(NAME, "A") == {host.address for host in lab.hosts}, str(knot.records(NAME, "A")))
 
     lab.user.write("/root/router", f"#!/bin/sh\nread host; ip route replace {BY_COMMAND} via $host && echo moved\n", 0o755)
@@ -116,6 +135,33 @@ def nothing_is_withdrawn_without_a_quorum(lab: Lab, knot: Knot) -> None:
     wait_until("a lease would have ended", has_lasted, 60, 1)
     wait_until("the address serves", lambda: serves(lab, BY_ARP), 10)
     holder.start_member()
+
+
+def a_drained_holder_serves_until_the_command_succeeds(lab: Lab) -> None:
+    wait_until("one host has the address", lambda: len(holders(lab, BY_COMMAND)) == 1, 30)
+    [former] = holders(lab, BY_COMMAND)
+    wait_until("the address serves", partial(is_served_by, lab, BY_COMMAND, former), 30)
+    say(f"draining {former.name} while the provider fails")
+    lab.user.run("chmod", "-x", "/root/router")
+    drained = lab.kvctl("node", "drain", former.name, "--wait", check=False)
+    require(drained.returncode == 1 and "may still lead to" in drained.stderr, str(drained))
+    require(serves(lab, BY_COMMAND), "the former holder has dropped the address")
+    lab.user.run("chmod", "+x", "/root/router")
+    lab.kvctl("node", "drain", former.name, "--wait")
+    wait_until("the former holder drops it", lambda: former not in holders(lab, BY_COMMAND), 10)
+    require(serves(lab, BY_COMMAND), "the successor does not serve")
+
+
+def a_holder_without_an_agent_yields(lab: Lab) -> None:
+    [former] = holders(lab, BY_ARP)
+    say(f"ending the agent of {former.name}")
+    require(responders(lab) == {former.name}, "the holder does not answer ARP")
+    former.kill("kvagent")
+    wait_until("a successor has the address", lambda: len(holders(lab, BY_ARP)) == 2, 60, 0.5)
+    wait_until("only the successor answers ARP", lambda: (now := responders(lab)) and former.name not in now, 15)
+    former.start_agent()
+    lab.wait_until_ready()
+    wait_until("one host has the address", lambda: len(holders(lab, BY_ARP)) == 1, 30)
 
 
 def a_holder_that_is_cut_off_yields(lab: Lab) -> None:

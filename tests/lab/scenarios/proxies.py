@@ -59,10 +59,12 @@ def require_front_names_client(lab: Lab, port: int) -> None:
 
 def require_headers_of_trusted_only(lab: Lab) -> None:
     office, chain = "https://office.test/", f"X-Forwarded-For: 192.0.2.1, {VISITOR}, 10.99.0.14"
-    lab.kvctl("ingress", "set", "--trusted-proxies", f"{BALANCER},10.99.0.8/29,10.192.0.0/10,172.16.0.0/12")
+    lab.kvctl("ingress", "set", "--trusted-proxies", f"{BALANCER},10.99.0.8/29", "--trusted-proxies",
+              "10.192.0.0/10,172.16.0.0/12", "--client-header", "X-Forwarded-For")
     require_front_names_client(lab, 443)
     require_page(lab, office, {"x-forwarded-for": VISITOR, "x-real-ip": VISITOR}, *sends(chain))
     require_page(lab, office, {"x-forwarded-for": "2001:db8::1"}, "--data", "x", *sends("X-Forwarded-For: 2001:db8::1"))
+    require_page(lab, office, {"x-forwarded-for": "2001:db8::1"}, *sends("X-Forwarded-For: [2001:db8::1]:4711"))
     require_page(lab, office, {"status": 400}, *sends(f"X-Forwarded-For: {VISITOR}, unknown"))
     require_page(lab, office, {"status": 403}, *sends(chain, source=lab.user.address))
     require_page(lab, "https://shop.test/", {"status": 308}, *sends("X-Forwarded-Proto: http"))
@@ -85,7 +87,7 @@ def require_proxy_protocol_of_trusted_only(lab: Lab) -> None:
     require_page(lab, "http://office.test/", {"status": 400}, "--haproxy-protocol", *sends(source=VISITOR))
     lab.kvctl("ingress", "set", "--trusted-proxies", "")
     require_page(lab, "https://shop.test/", {"x-forwarded-for": BALANCER}, *sends(f"X-Forwarded-For: {VISITOR}"))
-    for wrong in (["--proxy-protocol"], ["--trusted-proxies", "balancer"],
+    for wrong in (["--proxy-protocol"], ["--trusted-proxies", "balancer", "--proxy-protocol"], ["--trusted-proxies", BALANCER],
                   ["--trusted-proxies", BALANCER, "--client-header", "a b"]):
         require(lab.kvctl("ingress", "set", *wrong, check=False).returncode == 2, f"{wrong} is accepted")
 
@@ -234,8 +236,8 @@ def versions(programs: Path) -> str:
 
 def require_short_waits(lab: Lab) -> str:
     echo_project(lab, "shop", {"web": 'x-ports: [shop.test:8000/http], deploy: {mode: global}',
-                               "doomed": f'x-ports: [doomed.test:8000/http], {on("h2")}',
-                               "slow": f'x-ports: [slow.test:8000/http], {on("h3")}'}).up()
+                               "doomed": f'x-ports: [doomed.test:8000/http], ports: ["8081:8000"], {on("h2")}',
+                               "slow": f'x-ports: [slow.test:8000/http], ports: ["8082:8000"], {on("h3")}'}).up()
     groups = [lab.user.start_module("patient_clients", lab["h1"].address)]
     try:
         lab.kvctl("ingress", "set", "--access-log=false")  # The reload leaves the first group to a replaced process.
@@ -249,7 +251,7 @@ def require_short_waits(lab: Lab) -> str:
         reports = [json.loads(clients.communicate(timeout=120)[0]) for clients in groups]
     for report in reports:
         require(max(report["longest"].values()) <= 15, f"the clients have waited too long: {reports}")
-        require(report["statuses"] == {"response": 200, "upload": 200, "websocket": 200}, f"a slow container: {report}")
+        require(report["statuses"] == {"response": 200, "port": 200, "upload": 200, "websocket": 200}, f"a slow container: {report}")
     return f"waits of up to {max(max(one['longest'].values()) for one in reports)} s"
 
 

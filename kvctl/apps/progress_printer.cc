@@ -120,7 +120,12 @@ struct ProgressVisitor {
     err << "No image was looked up or built. Each host resolves the names that are not pinned: "
         << event.cause << "\n";
   }
-  void operator()(const control::BuildOutput& event) const { err << event.text; }
+  void operator()(const control::BuildOutput& event) const {
+    // Docker Compose prints every build there. One that nobody has asked for must not spoil a dump.
+    const bool is_asked_for =
+        invocation.flags().IsOn("build") || invocation.flags().Has("build-arg");
+    (invocation.is_compose() && is_asked_for ? invocation.out() : err) << event.text << std::flush;
+  }
   void operator()(const control::ImageBuilt& event) const {
     if (invocation.is_compose()) {
       err << " Image " << event.image << " Built\n";

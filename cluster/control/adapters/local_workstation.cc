@@ -1,9 +1,14 @@
 #include "cluster/control/adapters/local_workstation.h"
 
+#include <unistd.h>
+
+#include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "base/bounded_read.h"
 #include "base/json_value.h"
@@ -42,6 +47,28 @@ absl::StatusOr<Done> RunDocker(const Words& words, const OutputCallback& output,
     return true;
   };
   return DoneIfOk(engine::RunTool(words, options));
+}
+
+// BuildKit writes its progress to the standard error. On a terminal, it redraws that itself.
+absl::StatusOr<Done> RunBuild(Words words, const OutputCallback& output, bool is_quiet,
+                              engine::ToolOptions options) {
+  constexpr size_t kKeptBytes = 4096;
+  if (is_quiet || isatty(STDERR_FILENO) == 1) return RunDocker(words, output, std::move(options));
+  words.insert(words.begin(), {"/bin/sh", "-c", R"(exec "$@" 2>&1)", "sh"});
+  std::string tail;
+  const auto keep = [&](std::string_view part) {
+    output(part);
+    tail.append(part);
+    tail.erase(0, tail.size() - std::min(tail.size(), kKeptBytes));
+  };
+  if (RunDocker(words, keep, std::move(options)).ok()) return Done();
+  // The output may be silenced, or go to a file.
+  std::string cause;
+  for (const absl::string_view line : absl::StrSplit(tail, '\n', absl::SkipWhitespace())) {
+    if (absl::StartsWith(line, "ERROR") || !cause.starts_with("ERROR")) cause = std::string(line);
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat("docker failed", cause.empty() ? "" : ": ", cause));
 }
 
 }  // namespace
@@ -114,7 +141,7 @@ Future<Done> LocalWorkstation::BuildImage(compose::Build build, BuildOptions opt
     if (!found.defaults_to_buildkit && buildkit_ == BuildKit::kEnable) {
       tool.variables.emplace_back("DOCKER_BUILDKIT=1");
     }
-    return RunDocker(command.words, output, std::move(tool));
+    return RunBuild(command.words, output, options.quiet, std::move(tool));
   });
 }
 

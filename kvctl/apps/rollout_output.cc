@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/control/containers/containers.h"
 #include "cluster/control/waits/rollout_wait.h"
 #include "cluster/control/waits/service_wait.h"
 #include "kvctl/apps/edge_output.h"
@@ -118,7 +119,17 @@ ExitCode FollowStart(Session& session, const control::Rollout& rollout,
   const auto waited =
       WaitWithTimeout(session, control::WaitForServices(session.context(), rollout, goals));
   if (!waited) return ReportDetached(session.invocation(), rollout.app);
-  return waited->ok() ? kOk : session.invocation().Report(waited->status());
+  if (!waited->ok()) return session.invocation().Report(waited->status());
+  const auto containers = control::ListContainers(session.context(), rollout.app, {}).Get();
+  for (const control::Container& one : containers.value_or(std::vector<control::Container>())) {
+    if (one.report.state != "paused" || !services.contains(one.allocation.service()) ||
+        one.allocation.stopped)
+      continue;
+    session.invocation().err() << "cannot start " << one.name
+                               << ", which is paused; run `unpause`\n";
+    return kFailed;
+  }
+  return kOk;
 }
 
 ExitCode ChangeAndFollow(Invocation& invocation, const StartChange& start) {

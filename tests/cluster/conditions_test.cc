@@ -115,7 +115,7 @@ TEST_F(ReadinessTest, APausedContainerIsNotReady) {
   observed_.probe_passed = true;
   observed_.container->run = engine::Container::Run::kPaused;
   EXPECT_EQ(Status().health, model::Health::kNotReady);
-  EXPECT_EQ(Status().message, "the container is paused");
+  EXPECT_EQ(Status().message, "the container is paused; `kvctl unpause` resumes it");
 }
 
 using EngineOutageTest = ContainersFixture;

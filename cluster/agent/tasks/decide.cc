@@ -77,7 +77,7 @@ void DescribeRunning(const Container& container, const Observed& observed,
   status.phase = crash_loop || observed.activity ? Phase::kStarting : Phase::kRunning;
   if (container.run == Container::Run::kPaused) {
     // The engine also reports such a container as unhealthy, which is no failure of its program.
-    status.message = "the container is paused";
+    status.message = "the container is paused; `kvctl unpause` resumes it";
   } else if (observed.shared_network != SharedNetwork::kIntact) {
     status.message = observed.shared_network == SharedNetwork::kOwnerDown
                          ? "waiting for the container whose network it shares"

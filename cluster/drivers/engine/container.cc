@@ -89,6 +89,11 @@ Container ReadContainer(const JsonValue& inspected) {
   container.nameservers = host.TextsOf("Dns");
   ReadMounts(host, container);
   ReadNetworkSettings(Field(inspected, "NetworkSettings"), container);
+  // A pause makes a container "unhealthy" until its next check, although no check has failed.
+  if (container.run == Container::Run::kRunning &&
+      container.health == Container::Health::kUnhealthy &&
+      health.Find("FailingStreak") != nullptr && health.IntOf("FailingStreak") == 0)
+    container.health = Container::Health::kStarting;
   return container;
 }
 

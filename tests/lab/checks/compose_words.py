@@ -55,6 +55,7 @@ def verbs_name_their_containers(lab: Lab, _: int) -> str:
     require("Container" not in expect(project, "--progress quiet up -d"), "quiet progress has lines")
     expect(project, "pause web", web + "Paused")
     expect(project, "pause web", "already paused", code=1)
+    expect(project, "up -d", "worded-web-1, which is paused", code=1)
     expect(project, "unpause web", web + "Unpaused")
     project.write("config.json", '{"psFormat": "{{.Service}}!"}')
     expect(project, "version; DOCKER_CONFIG=. kvctl compose ps web", "web!")
@@ -62,6 +63,19 @@ def verbs_name_their_containers(lab: Lab, _: int) -> str:
     expect(project, "stop absent", "no such service: absent", code=1)
     expect(project, "down", db + "Removed", web + "Removed")
     return "9 verbs"
+
+
+@check("compose-unpause", "a container that waits for its first health check after a pause has not failed", calm=True)
+def unpaused_container_has_not_failed(lab: Lab, _: int) -> str:
+    project = Project(lab, "resumed", '  web: {<<: *base, healthcheck: {test: "true", interval: 3s}}\n')
+    project.up()
+    before = project.inspect(project.the("web"))["Id"]
+    expect(project, "pause")
+    project.kvctl("up", "--detach")
+    expect(project, "unpause")
+    project.kvctl("rollout status", "--wait")
+    require(project.inspect(project.the("web"))["Id"] == before, "the container was replaced")
+    return ""
 
 
 @check("compose-hooks", "the output of a `pre_stop` hook is shown, and its failure fails `down`", calm=True)

@@ -283,6 +283,9 @@ UpdateGate::UpdateGate(const ServiceSlots& service, const model::DesiredState& d
   const bool is_kept = service.failure && rollout.kept.contains(service.service().name);
   if ((pauses || is_kept) && IsUnderWay(rollout)) {
     paused_ = "the rollout is paused, because a replica has failed";
+  } else if (rollout.step == Step::kFailed && HasMisplacedTask(service)) {
+    // The failure may be older than the upgrade from d3e5289, which must replace no container.
+    paused_ = "the release has failed, so its new placement waits for the next `up`";
   }
   for (const Slot& slot : service.slots) {
     bool updating = IsUpdating(slot, service, rollout.step);

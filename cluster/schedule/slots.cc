@@ -207,7 +207,10 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
     const bool misplaced =
         HasNewPlacement(task, service.service(), view, rollout) &&
         BreaksConstraints(placement.usage().view(), task.id->host, service.service());
-    if (slot == nullptr || (misplaced && service.service().global && slot->tasks.empty())) {
+    const bool may_leave = rollout.step != model::RolloutStatus::Step::kFailed &&
+                           rollout.step != model::RolloutStatus::Step::kPaused;
+    if (slot == nullptr ||
+        (misplaced && may_leave && service.service().global && slot->tasks.empty())) {
       std::erase_if(service.slots, [&task](const Slot& one) { return one.host == task.id->host; });
       table.surplus.push_back(&task);
       continue;

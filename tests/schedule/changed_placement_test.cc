@@ -84,6 +84,29 @@ TEST_F(ChangedPlacementTest, ARollbackMovesTheContainerBack) {
   EXPECT_EQ(HostOf("web"), "h1");
 }
 
+TEST_F(ChangedPlacementTest, AReleaseThatHadFailedBeforeTheUpgradeMovesNothingUntilTheNextUp) {
+  const auto services = [](const std::string& host) {
+    return Service("web", "", On(host)) + "," +
+           Service("all", "",
+                   R"(,"deploy":{"mode":"global","placement":{"constraints":["node.hostname == )" +
+                       host + "\"]}}");
+  };
+  Up(services("h1"));
+  model::RolloutStatus failed = cluster_.StatusOf("shop");
+  cluster_.Up("shop", "{" + services("h2") + "}");
+  const model::DesiredState desired = *cluster_.view().apps().at(model::AppId("shop")).desired;
+  failed.release = desired.release;
+  failed.attempt = desired.attempt;
+  failed.step = Step::kFailed;
+  cluster_.Put(model::RolloutStatusKey(model::AppId("shop")), model::ToJson(failed));
+  cluster_.Settle();
+  EXPECT_EQ(HostOf("web"), "h1");
+  EXPECT_THAT(cluster_.HostsOf("all"), ::testing::Contains("h1"));
+  Edit([](model::DesiredState&) {});
+  EXPECT_EQ(HostOf("web"), "h2");
+  EXPECT_EQ(HostOf("all"), "h2");
+}
+
 TEST_F(ChangedPlacementTest, AnUnchangedConstraintMovesNothingEvenIfItsHostBreaksIt) {
   const std::string web = Placed(R"("replicas":1)", R"("constraints":["node.labels.a == b"])");
   cluster_.Settings("h1", {.labels = {{"a", "b"}}});

@@ -7,6 +7,7 @@ keelson_library(keelson_control
     application_store.cc
     cluster_reader.cc
     deploy_view.cc
+    finalized.cc
     range_cache.cc
     access/app_permissions.cc
     access/confine.cc
@@ -42,7 +43,10 @@ keelson_library(keelson_control
     deploy/deploy.cc
     deploy/discovery_advice.cc
     deploy/forecast.cc
-    deploy/later_fixes.cc deploy/offline_checks.cc finalized.cc deploy/pending_fixes.cc
+    deploy/later_fixes.cc
+    deploy/offline_checks.cc
+    deploy/one_offs.cc
+    deploy/pending_fixes.cc
     deploy/placement_advice.cc
     deploy/plan.cc
     deploy/port_assignment.cc

@@ -113,6 +113,7 @@ ExitCode RunUndo(Invocation& invocation) {
   if (rollback->never_ready) {
     invocation.err() << "Warning: release " << rollback->restored << " has never been ready\n";
   }
+  for (const std::string& note : rollback->notes) invocation.err() << note << "\n";
   const ExitCode code = FollowDeployment(session, rollback->rollout);
   if (code == kOk) {
     invocation.out() << app.str() << ": release " << rollback->restored
@@ -146,7 +147,8 @@ std::vector<Command> RolloutCommands() {
        .run = RunRolloutStatus},
       {.name = "rollout undo",
        .summary = "Roll back to an earlier release, with all its services and files",
-       .details = "The default is the newest release before the current one that has been ready.\n",
+       .details = "The default is the newest release before the current one that has been ready.\n"
+                  "A migration for whose completion other services wait does not run again.\n",
        .examples = "  kvctl rollout undo\n  kvctl rollout undo --to 3\n",
        .flags =
            WithProjectFlags({{.name = "to",

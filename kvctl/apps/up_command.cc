@@ -119,7 +119,8 @@ absl::Status RecreateChangedVolumes(Session& session, control::DeployRequest req
   auto selected = control::SelectedServices(application, request.services, request.scope);
   request.start = request.create = false;
   KEELSON_TRY(control::Deploy(context, std::move(request)).Get().status());
-  return Await(session, control::RemoveRedefinedVolumes(context, application, std::move(selected)))
+  return Await(session, control::RemoveRedefinedVolumes(context, application, std::move(selected),
+                                                        control::Disposal::kTrashOrRefuse))
       .status();
 }
 

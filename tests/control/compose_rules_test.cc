@@ -3,6 +3,7 @@
 #include "cluster/control/apps/jobs.h"
 #include "cluster/control/apps/service_changes.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/deploy/offline_checks.h"
 #include "cluster/control/waits/container_waits.h"
 #include "cluster/model/spec_hash.h"
 #include "tests/control/control_fixture.h"
@@ -56,6 +57,12 @@ class ComposeRulesTest : public ControlTest {
     return job.id;
   }
 };
+
+TEST_F(ComposeRulesTest, ConfigAcceptsAHealthCheckThatADeployedServiceMayKeep) {
+  const compose::Package package = Shop(
+      R"("web":{"image":"good:1","healthcheck":{"test":["CMD","true"],"start_interval":1000000000}})");
+  EXPECT_EQ(CheckWithoutCluster(package.application), absl::OkStatus());
+}
 
 TEST_F(ComposeRulesTest, CreatedContainersAreTheOnesThatStartInOrder) {
   EXPECT_THAT(Create(Chain("good:1")), IsEmpty());

@@ -308,6 +308,35 @@ TEST_F(SharedBuildTest, AServiceThatIsDeployedAloneGetsTheLastBuildWithoutAnothe
   EXPECT_EQ(Builds(), 1);
 }
 
+TEST_F(SharedBuildTest, ABuildSurvivesTheDeploymentOfOtherServices) {
+  model::Millis now = 1'800'000'000'000;
+  context_.now = [&now] { return now; };
+  DeployRequest request = Request();
+  Value(Deploy(context_, request));
+  workstation_.result = {.reference = ImageId('2'), .since = now + 1};
+  now += 2;
+  request.images = {.default_policy = {PullPolicy::Kind::kMissing}};
+  request.services = {"z"};
+  Value(Deploy(context_, request));
+  request.services.clear();
+  Value(Deploy(context_, request));
+  for (const char* const service : {"a", "web", "z"}) EXPECT_EQ(PinOf(service), ImageId('2'));
+}
+
+TEST_F(SharedBuildTest, AServiceThatHasPulledTheNameWaitsForTheNextBuild) {
+  DeployRequest request = Request();
+  request.package.builds.front().spec.tags.clear();
+  Value(Deploy(context_, request));
+  const std::string pulled = PinOf("z");
+  request = Request();
+  Value(Deploy(context_, request));
+  EXPECT_EQ(PinOf("z"), pulled);
+  EXPECT_THAT(Reported<KeyIgnored>().back().reason, HasSubstr("--force-recreate z"));
+  workstation_.result = {.reference = ImageId('2')};
+  Value(Deploy(context_, request));
+  EXPECT_EQ(PinOf("z"), ImageId('2'));
+}
+
 TEST_F(ImagePinningTest, OnMixedHostsAnImageWithoutAListedPlatformIsInspected) {
   model::ClusterView view = Value(ReadCluster(context_));
   const api::HostAddress host{.name = "h1"};

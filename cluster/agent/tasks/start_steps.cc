@@ -254,6 +254,8 @@ StartSteps::Result StartSteps::FetchImage(Attempt& attempt) {
     mount.source = source;
   }
   attempt.data = DataOf(attempt.allocation, image.volumes);
+  if (!attempt.data.empty())
+    attempt.options.labels.erase(engine::kConfigHashLabel);  // See LabelsOf.
   if (attempt.if_data == IfImageHasData::kSkip && HasDataToLose(attempt.allocation, attempt.data)) {
     parts_.tasks.Acting(attempt.allocation.id).image_has_data = true;
     co_return Next::kSkipTheRest;

@@ -8,6 +8,7 @@
 #include "cluster/control/access/sharing.h"
 #include "cluster/control/application_store.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/deploy/later_fixes.h"
 #include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/job_records.h"
 #include "cluster/model/keys.h"
@@ -142,8 +143,15 @@ absl::StatusOr<std::optional<TaskLocation>> PollJob(const model::ClusterView& vi
 Future<StartedJob> StartJob(const Context& context, JobRequest request) {
   constexpr int64_t kLeaseSeconds = 20;
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, request.service.app));
-  const auto record = JobRecord(stored, request);
+  auto record = JobRecord(stored, request);
   if (!record.ok()) co_return record.status();
+  if (!record->spec->hostname.empty()) {
+    // An agent of d3e5289 would send the job connections for that name.
+    KEELSON_AWAIT_VALUE(view, ReadAppView(context, request.service.app));
+    model::ServiceSpec spec = *record->spec;
+    if (HostWithOlderAgent(view)) spec.hostname.clear();
+    record->spec = std::move(spec);
+  }
   KEELSON_AWAIT_OK(AdmitJob(context, request, *record));
   StartedJob job{.id = request.service};
   absl::StrAppend(&job.id.name, "-run-", absl::Hex(context.random(), absl::kZeroPad8));

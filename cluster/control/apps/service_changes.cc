@@ -10,6 +10,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/volumes/volumes.h"
+#include "cluster/model/deleted_volume.h"
 #include "cluster/model/spec_hash.h"
 #include "cluster/model/volume_options.h"
 
@@ -264,6 +265,12 @@ Future<Done> RemoveRedefinedVolumes(const Context& context, model::ApplicationSp
         !IsRedefined(deployed.at(copy.name), application.volumes.at(copy.name)) ||
         !absl::c_all_of(copy.users, is_selected))
       continue;
+    const auto host = view.hosts().find(copy.host);
+    if (disposal != Disposal::kPurge && host != view.hosts().end() && host->second.info &&
+        !host->second.info->features.contains(model::kTrashFeature)) {
+      co_return Refused(absl::FailedPreconditionError(absl::StrCat(
+          copy.name, " is redefined, but ", copy.host, " has no trash for it; upgrade its agent")));
+    }
     for (const ServiceId& user : copy.users) users.services.insert(user.name);
     copies.push_back(std::move(copy));
   }

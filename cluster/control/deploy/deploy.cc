@@ -166,7 +166,7 @@ Future<DeliveredRelease> DeliverRelease(const Context& context, const ResolvedDe
   const PinRequest pin{.options = request.images, .delivery = images};
   KEELSON_AWAIT_OK(PinImages(context, view, pin, &package));
   KEELSON_AWAIT_OK(PinMountedImages(context, view, pin, &package));
-  const auto pending = ApplyFixes(view, resolved.recreated, &spec);
+  const auto pending = ApplyFixes(view, resolved.recreated, &package);
   if (!pending.ok()) co_return pending.status();
   ReportHeldEdits(context, resolved.selected, *pending);
   KEELSON_AWAIT_OK(ReportTrashedData(context, view, spec));

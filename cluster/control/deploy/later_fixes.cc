@@ -5,6 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "base/json_value.h"
+#include "cluster/model/compose_feature.h"
 
 namespace keelson::control {
 namespace {
@@ -71,6 +72,14 @@ std::vector<std::string> HoldBackLaterFixes(const ServiceSpec& stored, ServiceSp
     if (*spec != before) texts.emplace_back(fix.text);
   }
   return texts;
+}
+
+std::optional<std::string> HostWithOlderAgent(const model::ClusterView& view) {
+  for (const auto& [name, host] : view.hosts()) {
+    if (host.live && host.info && !host.info->features.contains(model::kComposeLifecycleFeature))
+      return name;
+  }
+  return std::nullopt;
 }
 
 }  // namespace keelson::control

@@ -13,7 +13,6 @@ namespace keelson::control {
 
 absl::Status CheckWithoutCluster(model::ApplicationSpec application) {
   const model::ClusterView empty;
-  KEELSON_TRY(CheckComposeRules(application, NamedOrAll(application, {}), nullptr));
   KEELSON_TRY(ResolveRoutes(empty, &application));
   KEELSON_TRY(CheckDiscoveryKeys(empty, application));
   // The rule for health checks depends on what is deployed, so this release stands in for that.

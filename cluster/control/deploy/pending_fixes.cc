@@ -9,6 +9,8 @@
 #include "cluster/control/deploy/port_assignment.h"
 #include "cluster/control/deploy/released_files.h"
 #include "cluster/control/deploy/service_selection.h"
+#include "cluster/control/images/service_image.h"
+#include "cluster/drivers/engine/image_name.h"
 #include "cluster/model/spec_hash.h"
 
 namespace keelson::control {
@@ -118,21 +120,68 @@ std::optional<std::string> HostWithEngineBefore(const model::ClusterView& view, 
   return std::nullopt;
 }
 
+// The services that run the registry's image of a name which another one has built before this
+// deployment. Release d3e5289 left them so.
+std::set<std::string> ServicesBehindTheirBuild(const model::Release* current,
+                                               const compose::Package& package) {
+  std::set<std::string> names;
+  for (const auto& [name, spec] : package.application.services) {
+    const compose::Build* const build = BuildOf(package, name);
+    if (build == nullptr || build->service == name || !spec->pinned) continue;
+    const auto* const stored = FindStored(current, name);
+    const auto* const builder = FindStored(current, build->service);
+    if (stored == nullptr || builder == nullptr || !(*stored)->pinned) continue;
+    if ((*stored)->image == spec->image && (*builder)->pinned == spec->pinned &&
+        engine::IsImageId(*spec->pinned) && !engine::IsImageId(*(*stored)->pinned))
+      names.insert(name);
+  }
+  return names;
+}
+
+std::vector<std::string> HoldBack(const ServiceSpec& stored, bool keeps_image, ServiceSpec* spec) {
+  std::vector<std::string> texts = HoldBackLaterFixes(stored, spec);
+  if (!keeps_image) return texts;
+  spec->pinned = stored.pinned;
+  spec->image_platforms = stored.image_platforms;
+  texts.emplace_back("it gets the image that another service has built");
+  return texts;
+}
+
+// An older agent computes another hash, and would replace the containers as the scheduler leader.
+std::vector<PendingFix> HoldBackForOlderAgent(const model::ClusterView& view,
+                                              model::ApplicationSpec* application) {
+  std::vector<PendingFix> pending;
+  const std::optional<std::string> host = HostWithOlderAgent(view);
+  if (!host) return pending;
+  const model::Release* const current = CurrentRelease(view, application->name);
+  for (auto& [name, spec] : application->services) {
+    const auto* const stored = FindStored(current, name);
+    ServiceSpec held = *spec;
+    for (const std::string& text : HoldBackLaterFixes(stored ? **stored : ServiceSpec(), &held))
+      pending.push_back(
+          {name, absl::StrCat(text, ", if the agent of ", *host, " is upgraded"), true});
+    if (held != *spec) spec = std::move(held);
+  }
+  return pending;
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& view,
                                                    const std::set<std::string>& recreated,
-                                                   model::ApplicationSpec* application) {
+                                                   compose::Package* package) {
+  model::ApplicationSpec* const application = &package->application;
   const model::Release* const current = CurrentRelease(view, application->name);
+  const std::set<std::string> behind = ServicesBehindTheirBuild(current, *package);
+  std::vector<PendingFix> pending = HoldBackForOlderAgent(view, application);
   PortAssignment ports(view, *application);
-  std::vector<PendingFix> pending;
   for (auto& [name, spec] : application->services) {
     const model::Shared<ServiceSpec>* const stored = FindStored(current, name);
     const ServiceSpec* const before = stored != nullptr ? &**stored : nullptr;
     Forms forms{.released = *spec, .fixed = *spec};
     const bool may_keep = stored != nullptr && !recreated.contains(name);
     std::vector<std::string> later;
-    if (may_keep) later = HoldBackLaterFixes(*before, &forms.released);
+    if (may_keep) later = HoldBack(*before, behind.contains(name), &forms.released);
     UndoLoaderFixes(&forms);
     EnableAllKeys(&forms);
     PublishDnsPort(&forms);
@@ -149,7 +198,7 @@ absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& vie
     ServiceSpec& result = keeps ? forms.released : forms.fixed;
     if (may_keep) {
       ServiceSpec held = result;
-      HoldBackLaterFixes(*before, &held);
+      HoldBack(*before, behind.contains(name), &held);
       if (keeps ||
           ContainerHash(held, *application) == ContainerHash(*before, current->application)) {
         for (const std::string& text : later) pending.push_back({name, text, true});

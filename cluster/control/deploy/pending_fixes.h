@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cluster/compose/pack.h"
 #include "cluster/control/context.h"
 #include "cluster/model/cluster_view.h"
 
@@ -19,13 +20,13 @@ struct PendingFix {
   bool may_be_edit = false;
 };
 
-// Gives each service of `application` the form in which it is stored. A service that release
+// Gives each service of `package` the form in which it is stored. A service that release
 // 8a4b631 deployed, that has not changed and that is not in `recreated` keeps that release's form,
 // and any other unchanged service keeps its containers.
 // Returns the corrections that such services lack. REQUIRES: the images are pinned.
 absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& view,
                                                    const std::set<std::string>& recreated,
-                                                   model::ApplicationSpec* application);
+                                                   compose::Package* package);
 
 // Reports KeyIgnored for each correction of the selected services that the user may be waiting for.
 void ReportHeldEdits(const Context& context, const std::set<std::string>& selected,

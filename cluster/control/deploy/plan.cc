@@ -134,7 +134,7 @@ Future<Plan> PlanDeployment(const Context& context, DeployRequest request) {
   auto pinned = co_await std::move(pinning);
   KEELSON_AWAIT_RESULT(mounted, PinMountedImages(context, view, pin, &package));
   if (pinned.ok()) pinned = mounted;
-  const auto pending = ApplyFixes(view, resolved.recreated, &package.application);
+  const auto pending = ApplyFixes(view, resolved.recreated, &package);
   if (!pending.ok()) co_return pending.status();
   ReportIgnoredKeys(context, view, package.application);
   KEELSON_AWAIT_OK(PreviewProjectData(context, view, resolved.data, &package));

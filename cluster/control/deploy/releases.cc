@@ -7,6 +7,7 @@
 #include "cluster/control/access/sharing.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/deploy.h"
+#include "cluster/control/deploy/one_offs.h"
 #include "cluster/control/deploy_view.h"
 #include "cluster/control/images/image_choice.h"
 #include "cluster/control/images/image_survey.h"
@@ -104,7 +105,13 @@ Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
   const auto target = RollbackTarget(stored, to);
   if (!target.ok()) co_return target.status();
-  const compose::Package package{.application = stored.releases.at(*target).application};
+  compose::Package package{.application = stored.releases.at(*target).application};
+  Rollback rollback{.restored = *target, .never_ready = WasNeverReady(stored.status, *target)};
+  // The one-offs of a release that was never ready may still have to run.
+  if (!rollback.never_ready) {
+    KEELSON_AWAIT_VALUE(tasks, ReadAppView(context, app));
+    rollback.notes = SpareOneOffs(tasks, stored, &package.application);
+  }
   const model::ApplicationSpec& spec = package.application;
   KEELSON_AWAIT_VALUE(view, ReadForDeployment(context, package));
   ForgetOwnRoutes(app, &view);
@@ -116,9 +123,8 @@ Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64
   };
   KEELSON_AWAIT_VALUE(rollout,
                       StoreRelease(context, app, spec, resume, stored.releases.at(*target).commit));
-  co_return Rollback{.restored = *target,
-                     .rollout = std::move(rollout),
-                     .never_ready = WasNeverReady(stored.status, *target)};
+  rollback.rollout = std::move(rollout);
+  co_return std::move(rollback);
 }
 
 }  // namespace keelson::control

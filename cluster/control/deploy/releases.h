@@ -35,10 +35,12 @@ struct Rollback {
   int64_t restored = 0;      // the earlier release
   Rollout rollout = {};      // of its copy, which has a new number
   bool never_ready = false;  // as in ReleaseSummary; such a release is restored only by its number
+  std::vector<std::string> notes = {};  // For the user: each difference from the earlier release.
 };
 
-// Deploys release `to` again. The default is the newest release before the desired one that has
-// been ready. NotFound if the store does not have such a release. Refuses as CheckRelease does.
+// Deploys release `to` again, except as SpareOneOffs says. The default is the newest release before
+// the desired one that has been ready. NotFound if the store does not have such a release. Refuses
+// as CheckRelease does.
 Future<Rollback> RollBack(const Context& context, AppId app,
                           std::optional<int64_t> to = std::nullopt);
 

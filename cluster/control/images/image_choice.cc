@@ -31,6 +31,14 @@ const std::optional<KnownImage>& PresentImage(const ImageFacts& facts) {
   return changed ? facts.on_hosts : facts.in_release;
 }
 
+// A release that has only kept the former image, such as one of other services, does not count.
+bool WasBuiltSinceItsDeployment(const ImageFacts& facts) {
+  std::optional<KnownImage> present = PresentImage(facts);
+  if (present && &PresentImage(facts) == &facts.in_release && facts.first_released != 0)
+    present->since = facts.first_released;
+  return facts.on_workstation && !IsNewer(present, facts.on_workstation);
+}
+
 // Returns the present image if it may never have been in a registry. Agents pull by digest, so only
 // an operator gives an image a tag on a host.
 std::optional<KnownImage> UnpushedImage(const ImageFacts& facts) {
@@ -126,8 +134,7 @@ ImageChoice ChooseImage(const ImageRequest& request, const ImageFacts& facts, mo
     return {.message = "its pull_policy is build, but the service has no `build`"};
   }
   const std::optional<KnownImage>& present = PresentImage(facts);
-  // The user has built the image since the last deployment.
-  if (request.can_be_built && facts.on_workstation && !IsNewer(present, facts.on_workstation)) {
+  if (request.can_be_built && WasBuiltSinceItsDeployment(facts)) {
     if (request.prefers_pushed_build && request.may_be_in_registry && policy != Kind::kNever) {
       if (!facts.registry) return {.action = ImageAction::kAskRegistry};
       if (IsPushed(*facts.on_workstation, *facts.registry)) return ChooseByRegistry(request, facts);

@@ -65,6 +65,7 @@ class ImagePinner {
         one.facts.in_release =
             KnownImage{.reference = tag->second.reference, .since = tag->second.at};
         one.facts.in_release->platforms = tag->second.platforms;
+        one.facts.first_released = tag->second.at;
       }
       if (local.ok() && local->contains(image)) one.facts.on_workstation = local->at(image);
       one.choice = ChooseImage(one.request, one.facts, context_.now());
@@ -76,7 +77,15 @@ class ImagePinner {
   void KeepPins(model::ApplicationSpec* spec) const {
     for (const ServiceImage& one : services_) {
       auto released = FindReleasedImage(view_, app_, one.request.image);
-      if (!released || one.build != nullptr || !one.request.may_assume_unchanged) continue;
+      if (!one.request.may_assume_unchanged) continue;
+      if (one.build != nullptr) {
+        const model::ServiceSpec* const own = FindPinned(one.service);
+        if (one.build->service != one.service && own != nullptr &&
+            own->image == spec->services.at(one.service)->image)
+          Pin(one, {.reference = ImageOf(*own), .platforms = own->image_platforms}, spec);
+        continue;
+      }
+      if (!released) continue;
       PreferOwnPin(one, &released->image);
       Pin(one, released->image, spec);
     }

@@ -59,11 +59,21 @@ int64_t FirstReleaseWith(const model::AppView& app, const std::string& reference
 
 }  // namespace
 
+bool IsSameImageName(const std::string& a, const std::string& b) {
+  const engine::ImageName one = engine::ReadImageName(a);
+  const engine::ImageName other = engine::ReadImageName(b);
+  return one.repository == other.repository && one.tag == other.tag && one.digest == other.digest;
+}
+
 std::optional<KnownImage> PinnedIn(const model::AppView& app, const model::Release& release,
                                    const std::string& name) {
   std::optional<KnownImage> image;
   for (const auto& [service, spec] : release.application.services) {
-    if (spec->image != name || !spec->pinned) continue;
+    if (!spec->pinned) continue;
+    // The users of one build may spell its name differently.
+    if (spec->image != name &&
+        !(engine::IsImageId(*spec->pinned) && IsSameImageName(spec->image, name)))
+      continue;
     const std::string& reference = ImageOf(*spec);
     if (!image || (image->reference != reference &&
                    FirstReleaseWith(app, reference) > FirstReleaseWith(app, image->reference)))

@@ -68,4 +68,7 @@ Future<model::StringList> LearnPlatforms(Agents& agents, const model::ClusterVie
 // Whether every host of the cluster, lost or not, runs an image with these platforms.
 bool RunsOnAllHosts(const model::ClusterView& view, const model::StringList& platforms);
 
+// Whether both names mean one image, such as "app" and "docker.io/library/app:latest".
+bool IsSameImageName(const std::string& a, const std::string& b);
+
 }  // namespace keelson::control

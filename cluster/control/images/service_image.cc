@@ -4,7 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "base/try.h"
-#include "cluster/drivers/engine/image_name.h"
+#include "cluster/control/images/image_survey.h"
 
 namespace keelson::control {
 namespace {
@@ -19,12 +19,6 @@ absl::StatusOr<PullPolicy> EffectivePolicy(const ImageOptions& options, const st
     return PullPolicy{Kind::kMissing};
   }
   return policy;
-}
-
-bool IsSameImageName(const std::string& a, const std::string& b) {
-  const engine::ImageName one = engine::ReadImageName(a);
-  const engine::ImageName other = engine::ReadImageName(b);
-  return one.repository == other.repository && one.tag == other.tag && one.digest == other.digest;
 }
 
 bool NeedsPin(const PinRequest& request, const model::ApplicationSpec& application,

@@ -1,0 +1,117 @@
+#include "cluster/control/deploy/one_offs.h"
+
+#include <set>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "cluster/schedule/update_policy.h"
+
+namespace keelson::control {
+namespace {
+
+// The services that have tasks, all of which have completed in their present version.
+std::set<std::string> CompletedServices(const model::ClusterView& view,
+                                        const StoredApplication& stored,
+                                        const model::Release& active) {
+  std::set<std::string> completed, others;
+  for (const auto* const entry : view.TasksOf(active.application.name)) {
+    const model::Task& task = entry->second;
+    if (!task.allocation || task.allocation->is_job()) continue;
+    const std::string& service = task.allocation->service();
+    const auto present = active.application.services.find(service);
+    if (present == active.application.services.end()) continue;
+    const bool is_complete = task.status && task.status->phase == model::Phase::kComplete;
+    // A stopped container no longer reports that it had completed.
+    const bool was_stopped = task.allocation->stopped && RunsToCompletion(*present->second) &&
+                             stored.status.good == active.number;
+    (is_complete || was_stopped ? completed : others).insert(service);
+  }
+  std::erase_if(completed, [&others](const std::string& name) { return others.contains(name); });
+  return completed;
+}
+
+template <typename Predicate>
+bool HasServiceThat(const model::ApplicationSpec& application, Predicate predicate) {
+  return absl::c_any_of(application.services,
+                        [&](const auto& one) { return predicate(*one.second); });
+}
+
+bool IsAwaitedToComplete(const model::ApplicationSpec& application, const std::string& name) {
+  return HasServiceThat(application, [&name](const model::ServiceSpec& spec) {
+    const auto found = spec.depends_on.find(name);
+    return found != spec.depends_on.end() &&
+           found->second.condition == model::Dependency::Condition::kCompleted;
+  });
+}
+
+bool LendsItsContainer(const model::ApplicationSpec& application, const std::string& name) {
+  return HasServiceThat(application, [&name](const model::ServiceSpec& spec) {
+    return absl::c_linear_search(NamespaceOwnersOf(spec), name);
+  });
+}
+
+// Fails if the service needs the container of one that `restored` lacks.
+bool TakeService(const model::ApplicationSpec& source, const std::string& name,
+                 model::ApplicationSpec* restored) {
+  const model::ServiceSpec& spec = *source.services.at(name);
+  const auto exists = [restored](const auto& owner) { return restored->services.contains(owner); };
+  if (!absl::c_all_of(NamespaceOwnersOf(spec), exists)) return false;
+  restored->services[name] = source.services.at(name);
+  for (const auto& [key, network] : NetworksOf(spec, source))
+    restored->networks.emplace(key, network);
+  for (const auto& [key, volume] : VolumesOf(spec, source)) restored->volumes.emplace(key, volume);
+  return true;
+}
+
+// A service that stays drops its dependencies, which could form a circle with the restored ones.
+void DropDependencies(const std::set<std::string>& kept, const model::ApplicationSpec& earlier,
+                      model::ApplicationSpec* restored) {
+  for (auto& [name, service] : restored->services) {
+    const bool stays = kept.contains(name);
+    const model::ServiceSpec& before = *earlier.services.at(name);
+    model::ServiceSpec changed = *service;
+    const auto is_void = [&](const auto& one) {
+      return !restored->services.contains(one.first) ||
+             (stays && !before.depends_on.contains(one.first));
+    };
+    if (std::erase_if(changed.depends_on, is_void) > 0) service = std::move(changed);
+  }
+}
+
+}  // namespace
+
+std::vector<std::string> SpareOneOffs(const model::ClusterView& view,
+                                      const StoredApplication& stored,
+                                      model::ApplicationSpec* restored) {
+  const model::Release* const active = stored.ActiveRelease();
+  if (active == nullptr) return {};
+  const model::ApplicationSpec earlier = *restored;
+  const model::ApplicationSpec& present = active->application;
+  const std::set<std::string> completed = CompletedServices(view, stored, *active);
+  std::set<std::string> kept;
+  std::vector<std::string> notes;
+  for (const auto& [name, spec] : earlier.services) {
+    const bool is_present = present.services.contains(name);
+    if (is_present && (*present.services.at(name) == *spec ||
+                       schedule::AsksForRollback(*present.services.at(name))))
+      continue;
+    // A server whose new version exits with 0 by mistake has completed too, but must return.
+    const bool is_one_off =
+        IsAwaitedToComplete(earlier, name) || stored.status.one_offs.contains(name);
+    if (!is_one_off || schedule::AsksForRollback(*spec) || LendsItsContainer(earlier, name))
+      continue;
+    if (completed.contains(name) && TakeService(present, name, restored)) {
+      kept.insert(name);
+      notes.push_back(
+          absl::StrCat(name, " stays on release ", active->number, ", because it has completed"));
+    } else {
+      restored->services.erase(name);
+      notes.push_back(name + " is left out, so that its earlier version does not run again");
+    }
+  }
+  DropDependencies(kept, earlier, restored);
+  return notes;
+}
+
+}  // namespace keelson::control

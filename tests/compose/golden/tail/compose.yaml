@@ -130,6 +130,7 @@ services:
           ignore: [node_modules/]
     healthcheck:
       test: ["CMD", "true"]
+      start_period: 9s
       start_interval: 2s
       disable: false
   other:

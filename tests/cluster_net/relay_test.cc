@@ -202,5 +202,18 @@ TEST_F(RelayTest, AClientThatHasSentMuchAndFinishedBeforeTheConnectionLosesNothi
   EXPECT_TRUE(Receive(server_.Accept(), 30'000) == content);
 }
 
+TEST_F(RelayTest, AResponseJustBeforeAResetArrives) {
+  targets_->Set({server_.address()});
+  for (int i = 0; i < 100; ++i) {
+    const OwnedFd client = Client();
+    Send(client, "an upload that is too large");
+    OwnedFd served = server_.Accept();
+    ASSERT_EQ(Receive(served, 2), "an");
+    Send(served, "413");
+    served = OwnedFd();  // The unread bytes make this a reset.
+    ASSERT_EQ(Receive(client, 3), "413");
+  }
+}
+
 }  // namespace
 }  // namespace keelson::net

@@ -34,6 +34,11 @@ void EnableTcpOption(const OwnedFd& socket, int option) {
   ::setsockopt(socket.get(), IPPROTO_TCP, option, &kOn, sizeof kOn);
 }
 
+void ResetOnClose(const OwnedFd& socket) {
+  constexpr linger kAtOnce{1, 0};
+  ::setsockopt(socket.get(), SOL_SOCKET, SO_LINGER, &kAtOnce, sizeof kAtOnce);
+}
+
 }  // namespace
 
 int64_t RelayNow() {
@@ -131,7 +136,7 @@ void Relay::OnEvents(uint64_t token, uint32_t events) {
     OnConnected();
   }
   Side& side = number == 0 ? client_ : server_;
-  side.ends |= (events & EPOLLRDHUP) != 0;
+  side.ends |= (events & (EPOLLRDHUP | EPOLLERR)) == EPOLLRDHUP;
   // A read also stops short at the mark of urgent data.
   side.must_drain |= side.ends || has_failed || (events & EPOLLPRI) != 0;
   side.readable |= side.must_drain || (events & EPOLLIN) != 0;
@@ -139,9 +144,10 @@ void Relay::OnEvents(uint64_t token, uint32_t events) {
   if (connecting_ == nullptr) Resume();
 }
 
+// A server that refuses an upload responds and resets, so its response must be read first.
 void Relay::Resume() {
-  Move(client_, server_);
-  if (!is_closed()) Move(server_, client_);
+  Move(server_, client_);
+  if (!is_closed()) Move(client_, server_);
 }
 
 bool Relay::TakeResumption() { return std::exchange(needs_resumption_, false); }
@@ -192,19 +198,22 @@ bool Relay::Flush(Side& from, Side& to) {
 }
 
 void Relay::ResetIfServedBy(const std::set<Ipv4>& containers) {
-  if (connecting_ != nullptr || !containers.contains((*use_).address.address)) return;
+  // A container that has finished may be gone while a slow client still reads its response.
+  if (connecting_ != nullptr || server_.ends || !containers.contains((*use_).address.address))
+    return;
   use_.Failed(RelayNow());
-  Reset(client_);
+  ResetOnClose(client_.socket);
+  ResetOnClose(server_.socket);
+  Close();
 }
 
 // One side is gone without a proper end, so the other one must not take what it has for the whole.
 // But what is still on its way to the other side is not thrown away.
 void Relay::Reset(Side& other) {
+  EnableTcpOption(other.socket, TCP_NODELAY);  // This sends what MSG_MORE has held back.
   int unsent = 0;
-  if (::ioctl(other.socket.get(), SIOCOUTQ, &unsent) == 0 && unsent == 0 && other.held.empty()) {
-    const linger at_once{1, 0};
-    ::setsockopt(other.socket.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
-  }
+  if (::ioctl(other.socket.get(), SIOCOUTQ, &unsent) == 0 && unsent == 0 && other.held.empty())
+    ResetOnClose(other.socket);
   Close();
 }
 

@@ -17,7 +17,7 @@ namespace keelson::ingress {
 // One thread at a time. No function blocks.
 class ArpSocket {
  public:
-  // Another machine uses an address.
+  // Another machine uses an address, as its reply or its announcement shows.
   struct Claim {
     std::string address;
     std::string device;

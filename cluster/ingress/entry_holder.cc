@@ -21,6 +21,8 @@ HeldAddresses::Desired EntryHolder::DesiredNow() const {
     if (entry.method == model::EntryAddress::Method::kDns) continue;
     HeldAddresses::Wanted& wanted = entries[key.name];
     wanted.by_arp = entry.method == model::EntryAddress::Method::kArp;
+    for (const auto& [host, report] : view.records().Of<model::EntryReport>())
+      wanted.has_holder |= report.held.contains(key.name);
     const auto* const assignment = view.records().Find<model::EntryAssignment>(key);
     // The provider routes the address to its former holder until the command has succeeded.
     if (assignment != nullptr && (assignment->applied || assignment->hosts.contains(name_)))

@@ -107,8 +107,9 @@ void HeldAddresses::Listen(bool is_needed) {
   if (!arp_.ok()) return;
   for (const auto& [address, device, is_announcement] : arp_->TakeClaims()) {
     const auto known = memory_.find(address);
-    if (known != memory_.end() && DeviceFor(address, true).value_or("") == device)
-      (is_announcement ? known->second.rival_heard : known->second.reply_heard) = absl::Now();
+    if (known == memory_.end() || DeviceFor(address, true).value_or("") != device) continue;
+    known->second.claim_heard = absl::Now();
+    if (is_announcement) known->second.rival_heard = absl::Now();
   }
 }
 
@@ -133,13 +134,13 @@ absl::StatusOr<std::string> HeldAddresses::DeviceFor(const std::string& address,
       "none of the host's networks has that address and a working link; in a cloud, use --command");
 }
 
-// A mistyped address may be the router's. An address that was announced is the cluster's, and its
+// A mistyped address may be the router's. One that a host has held is the cluster's, and its
 // former holder may still reply. Returns false until the probes have had time for a reply.
 absl::StatusOr<bool> HeldAddresses::IsKnownToBeFree(const std::string& address,
                                                     const std::string& device) {
   constexpr absl::Duration kProbePause = absl::Milliseconds(500);
   Memory& memory = memory_[address];
-  if (devices_.contains(address) || memory.rival_heard != absl::InfinitePast()) return true;
+  if (memory.is_ours) return true;
   const absl::Time now = absl::Now();
   const bool has_waited = memory.probed - memory.first_probed >= 2 * kProbePause;
   if (now - memory.probed >= kProbePause) {
@@ -148,7 +149,7 @@ absl::StatusOr<bool> HeldAddresses::IsKnownToBeFree(const std::string& address,
     memory.first_probed = std::min(memory.first_probed, now);
   }
   // Measured from the last probe, so that a pause of this agent does not pass for silence.
-  if (memory.probed - memory.reply_heard < 6 * kProbePause)
+  if (memory.probed - memory.claim_heard < 6 * kProbePause)
     return absl::FailedPreconditionError("another machine uses that address; choose a free one");
   return has_waited;
 }
@@ -161,6 +162,7 @@ absl::Status HeldAddresses::ReconcileOne(const std::string& address, const Wante
   const absl::Time now = absl::Now();
   Memory& memory = memory_[address];
   const bool holds = devices_.contains(address);
+  memory.is_ours |= holds || wanted.has_holder;
   const bool should_hold = ShouldHold({.holds = holds,
                                        .assigned = wanted.assigned,
                                        .has_lease = has_lease,

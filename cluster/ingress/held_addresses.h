@@ -18,6 +18,7 @@ class HeldAddresses {
   struct Wanted {
     bool by_arp = false;
     std::optional<bool> assigned = {};  // As in Tenure.
+    bool has_holder = false;            // A host reports that it holds it, or did so last.
   };
   struct Desired {
     // By address. Absent while the view cannot be trusted.
@@ -32,7 +33,8 @@ class HeldAddresses {
  private:
   struct Memory {
     absl::Time rival_heard = absl::InfinitePast();
-    absl::Time reply_heard = absl::InfinitePast();
+    bool is_ours = false;  // A host of the cluster has held it.
+    absl::Time claim_heard = absl::InfinitePast();
     absl::Time first_probed = absl::InfiniteFuture();
     absl::Time probed = absl::InfinitePast();
     absl::Time announced = absl::InfinitePast();

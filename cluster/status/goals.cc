@@ -81,7 +81,12 @@ GoalState EntryAddressesLeft(const model::ClusterView& view, const std::string& 
       return other.second.live && !other.second.drained() &&
              (allowed.empty() || allowed.contains(other.first));
     });
-    if (!has_successor || (assignment->applied && !assignment->hosts.contains(host))) continue;
+    const auto* const report = view.records().Find<model::EntryReport>({.scope = host});
+    const bool may_be_former = entry.method == model::EntryAddress::Method::kDns ||
+                               (report != nullptr && report->held.contains(key.name));
+    const bool leads_here =
+        assignment->hosts.contains(host) || (!assignment->applied && may_be_former);
+    if (!has_successor || !leads_here) continue;
     const std::string step =
         absl::StrCat("the entry address ", key.name, " may still lead to ", host);
     return UnderWay{.steps = {step},

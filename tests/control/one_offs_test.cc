@@ -1,5 +1,6 @@
 // `rollout undo` runs no earlier version of a migration.
 #include "cluster/control/deploy/releases.h"
+#include "cluster/control/waits/service_wait.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -47,6 +48,32 @@ TEST_F(OneOffsTest, AMigrationThatHasFailedIsLeftOut) {
   EXPECT_THAT(rollback.notes, ElementsAre(HasSubstr("migrate is left out")));
   EXPECT_EQ(Finish(rollback.rollout), RolloutOutcome::kSucceeded);
   EXPECT_THAT(Running(), ElementsAre("web good:1"));
+}
+
+TEST_F(OneOffsTest, AMigrationThatStillRunsGoesOn) {
+  DeployWith(Migrated("good:1"), 0);
+  Value(Deploy(context_, {.package = Migrated("good:2")}));
+  Value(WaitForServices(context_, Value(ListReleases(context_, shop_)).latest,
+                        {{"migrate", model::Dependency::Condition::kHealthy}}));
+  const Rollback rollback = Value(RollBack(context_, shop_));
+  EXPECT_THAT(rollback.notes, ElementsAre(HasSubstr("migrate stays on release 2")));
+  EndMigration(0);
+  EXPECT_EQ(Finish(rollback.rollout), RolloutOutcome::kSucceeded);
+}
+
+TEST_F(OneOffsTest, AMigrationThatHasNotBegunIsTakenBack) {
+  const auto shop = [](const std::string& image, const std::string& db) {
+    compose::Package package =
+        Migrated(image, R"(,"depends_on":{"db":{"condition":"service_healthy"}})");
+    package.application.services["db"] = Web(db).application.services.at("web");
+    return package;
+  };
+  DeployWith(shop("good:1", "good:1"), 0);
+  Finish(Deploy(context_, {.package = shop("good:2", "broken:1"), .roll_back = false}));
+  const Rollback rollback = Value(RollBack(context_, shop_));
+  EXPECT_THAT(rollback.notes, IsEmpty());
+  EXPECT_EQ(Finish(rollback.rollout), RolloutOutcome::kSucceeded);
+  EXPECT_THAT(Running(), ElementsAre("db good:1", "web good:1"));
 }
 
 TEST_F(OneOffsTest, AServiceThatAsksForTheRollbackRunsAgain) {

@@ -5,30 +5,34 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/schedule/slots.h"
 #include "cluster/schedule/update_policy.h"
 
 namespace keelson::control {
 namespace {
 
-// The services that have tasks, all of which have completed in their present version.
-std::set<std::string> CompletedServices(const model::ClusterView& view,
-                                        const StoredApplication& stored,
-                                        const model::Release& active) {
-  std::set<std::string> completed, others;
-  for (const auto* const entry : view.TasksOf(active.application.name)) {
+// The services whose containers all have the version in `application`, and run or have completed.
+std::set<std::string> ServicesThatHaveRun(const model::ClusterView& view,
+                                          const StoredApplication& stored,
+                                          const model::ApplicationSpec& application) {
+  const schedule::ReleasePlan plan = schedule::MakePlan({.application = application});
+  const model::DesiredState desired = stored.desired.value_or(model::DesiredState());
+  std::set<std::string> names, others;
+  for (const auto* const entry : view.TasksOf(application.name)) {
     const model::Task& task = entry->second;
-    if (!task.allocation || task.allocation->is_job()) continue;
+    if (!task.allocation || !plan.services.contains(task.allocation->service())) continue;
     const std::string& service = task.allocation->service();
-    const auto present = active.application.services.find(service);
-    if (present == active.application.services.end()) continue;
-    const bool is_complete = task.status && task.status->phase == model::Phase::kComplete;
+    const model::Phase phase = task.status ? task.status->phase : model::Phase::kPreparing;
     // A stopped container no longer reports that it had completed.
-    const bool was_stopped = task.allocation->stopped && RunsToCompletion(*present->second) &&
-                             stored.status.good == active.number;
-    (is_complete || was_stopped ? completed : others).insert(service);
+    const bool has_run =
+        phase == model::Phase::kComplete ||
+        (phase == model::Phase::kRunning && !task.status->failing()) ||
+        (task.allocation->stopped && task.allocation->release <= stored.status.good.value_or(0));
+    const bool matches = HashesOf(plan.services.at(service), desired).Match(*task.allocation);
+    (has_run && matches ? names : others).insert(service);
   }
-  std::erase_if(completed, [&others](const std::string& name) { return others.contains(name); });
-  return completed;
+  std::erase_if(names, [&others](const std::string& name) { return others.contains(name); });
+  return names;
 }
 
 template <typename Predicate>
@@ -88,10 +92,12 @@ std::vector<std::string> SpareOneOffs(const model::ClusterView& view,
   if (active == nullptr) return {};
   const model::ApplicationSpec earlier = *restored;
   const model::ApplicationSpec& present = active->application;
-  const std::set<std::string> completed = CompletedServices(view, stored, *active);
+  const std::set<std::string> unchanged = ServicesThatHaveRun(view, stored, earlier);
+  const std::set<std::string> updated = ServicesThatHaveRun(view, stored, present);
   std::set<std::string> kept;
   std::vector<std::string> notes;
   for (const auto& [name, spec] : earlier.services) {
+    if (unchanged.contains(name)) continue;
     const bool is_present = present.services.contains(name);
     if (is_present && (*present.services.at(name) == *spec ||
                        schedule::AsksForRollback(*present.services.at(name))))
@@ -101,10 +107,10 @@ std::vector<std::string> SpareOneOffs(const model::ClusterView& view,
         IsAwaitedToComplete(earlier, name) || stored.status.one_offs.contains(name);
     if (!is_one_off || schedule::AsksForRollback(*spec) || LendsItsContainer(earlier, name))
       continue;
-    if (completed.contains(name) && TakeService(present, name, restored)) {
+    if (updated.contains(name) && TakeService(present, name, restored)) {
       kept.insert(name);
-      notes.push_back(
-          absl::StrCat(name, " stays on release ", active->number, ", because it has completed"));
+      notes.push_back(absl::StrCat(name, " stays on release ", active->number,
+                                   ", because that version has run"));
     } else {
       restored->services.erase(name);
       notes.push_back(name + " is left out, so that its earlier version does not run again");

@@ -46,6 +46,14 @@ bool AwaitsMoveOfData(const ServiceSlots& service, const std::string& failure,
          });
 }
 
+bool HasTaskOf(int64_t release, const ServiceSlots& service) {
+  const auto belongs = [release](const SlotTask& task) {
+    return task.allocation->release == release;
+  };
+  return absl::c_any_of(service.slots,
+                        [&](const Slot& slot) { return absl::c_any_of(slot.tasks, belongs); });
+}
+
 }  // namespace
 
 Rollout::Rollout(const model::AppId& app, const model::AppView& view, const VolumeIndex& volumes,
@@ -283,7 +291,8 @@ UpdateGate::UpdateGate(const ServiceSlots& service, const model::DesiredState& d
   const bool is_kept = service.failure && rollout.kept.contains(service.service().name);
   if ((pauses || is_kept) && IsUnderWay(rollout)) {
     paused_ = "the rollout is paused, because a replica has failed";
-  } else if (rollout.step == Step::kFailed && HasMisplacedTask(service)) {
+  } else if (rollout.step == Step::kFailed && HasMisplacedTask(service) &&
+             !HasTaskOf(rollout.release, service)) {
     // The failure may be older than the upgrade from d3e5289, which must replace no container.
     paused_ = "the release has failed, so its new placement waits for the next `up`";
   }

@@ -93,6 +93,18 @@ TEST_F(ImagePinningTest, AChangedBuildGoesToAHostWithThePreviousImage) {
   EXPECT_THAT(StoredRelease(2), HasSubstr(ImageId('2')));
 }
 
+TEST_F(ImagePinningTest, ALocalBuildThatIsOlderThanTheReleaseIsNamedAndNotDeployed) {
+  DeployBuild(ImageId('1'), "deployed");
+  agents_.images["h1"][ImageId('1')] = {
+      .reference = ImageId('1'), .id = ImageId('1'), .fingerprint = "deployed"};
+  workstation_.result = {
+      .reference = ImageId('2'), .since = context_.now() - 1, .fingerprint = "local"};
+  compose::Package package = Web("shop-web");
+  package.builds = {{.service = "web", .image = "shop-web"}};
+  EXPECT_THAT(PinsAfterUp(package), ElementsAre(ImageId('1')));
+  EXPECT_THAT(Reported<ImageNotice>(), Contains(Field(&ImageNotice::detail, HasSubstr("--build"))));
+}
+
 TEST_F(ImagePinningTest, UnderThePolicyMissingOnlyAPullFollowsAMovedTag) {
   const compose::Package package = Shop(R"("web":{"image":"good:1","pull_policy":"missing"})");
   const auto deployed = [&] {

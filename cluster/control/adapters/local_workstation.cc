@@ -49,6 +49,17 @@ absl::StatusOr<Done> RunDocker(const Words& words, const OutputCallback& output,
   return DoneIfOk(engine::RunTool(words, options));
 }
 
+// Returns BuildKit's error, followed by its summary of the failed step, or else the last line.
+std::string CauseOfFailedBuild(const std::string& output) {
+  std::string cause;
+  for (const absl::string_view line : absl::StrSplit(output, '\n', absl::SkipWhitespace())) {
+    if (absl::StartsWith(line, "ERROR") || !cause.starts_with("ERROR")) cause = std::string(line);
+  }
+  const size_t step = output.rfind("\n > ");
+  if (step == std::string::npos) return cause;
+  return cause + output.substr(step, output.find("\n------", step) - step);
+}
+
 // BuildKit writes its progress to the standard error. On a terminal, it redraws that itself.
 absl::StatusOr<Done> RunBuild(Words words, const OutputCallback& output, bool is_quiet,
                               engine::ToolOptions options) {
@@ -63,12 +74,7 @@ absl::StatusOr<Done> RunBuild(Words words, const OutputCallback& output, bool is
   };
   if (RunDocker(words, keep, std::move(options)).ok()) return Done();
   // The output may be silenced, or go to a file.
-  std::string cause;
-  for (const absl::string_view line : absl::StrSplit(tail, '\n', absl::SkipWhitespace())) {
-    if (absl::StartsWith(line, "ERROR") || !cause.starts_with("ERROR")) cause = std::string(line);
-  }
-  return absl::FailedPreconditionError(
-      absl::StrCat("docker failed", cause.empty() ? "" : ": ", cause));
+  return absl::FailedPreconditionError("docker failed: " + CauseOfFailedBuild(tail));
 }
 
 }  // namespace

@@ -136,6 +136,15 @@ class ImagePinner {
            one.facts.registry->reference == one.choice.image.reference;
   }
 
+  // After a rollback or a colleague's deployment, new settings would meet other code unnoticed.
+  static bool IgnoresLocalBuild(const ServiceImage& one) {
+    const ImageFacts& facts = one.facts;
+    return one.choice.action == Action::kUse && facts.on_workstation && facts.in_release &&
+           one.choice.image.reference == facts.in_release->reference &&
+           engine::IsImageId(facts.in_release->reference) && facts.on_workstation->fingerprint &&
+           facts.in_release->fingerprint && !HasSameContent(facts.on_workstation, facts.in_release);
+  }
+
   static bool KeepsImage(const ServiceImage& one) {
     const PullPolicy::Kind policy = one.request.policy.kind;
     return policy == PullPolicy::Kind::kMissing || policy == PullPolicy::Kind::kNever;
@@ -270,6 +279,11 @@ class ImagePinner {
     if (choice.action == Action::kFail) co_return absl::NotFoundError(choice.message);
     if (!choice.message.empty()) {
       context_.Report(ImageNotice{Kind::kWarning, one.service, image, choice.message});
+    }
+    if (IgnoresLocalBuild(one)) {
+      context_.Report(ImageNotice{Kind::kWarning, one.service, image,
+                                  "stays as it is deployed, because this machine's build is older "
+                                  "than that release; --build builds and deploys it again"});
     }
     if (choice.action == Action::kUse) co_return std::optional(choice.image);
     if (dry_run_) {

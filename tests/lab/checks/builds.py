@@ -6,6 +6,7 @@ import tarfile
 from lab.builder import own_engine, write_context
 from lab.check import check
 from lab.checks.images import REGISTRY, registry
+from lab.checks.retries import compose
 from lab.cluster import Lab
 from lab.commands import require, run, wait_until
 from lab.engines import CONTAINERD_STORE
@@ -115,6 +116,21 @@ RUN cat /proc/sys/kernel/random/uuid > /fresh
             refused = shop.kvctl("build", service, check=False)
             require(refused.returncode == 1 and "security.insecure is not allowed" in refused.stderr,
                     f"{service} did not request the entitlement: {refused.stderr}")
+    return ""
+
+
+@check("build-output", "only a requested build goes to the standard output, and a silenced one still shows its failure")
+def builds_print_as_under_compose(lab: Lab, _: int) -> str:
+    shop = Project(lab, "printed", "  web: {build: ./source, command: echo rows}\n")
+    write_context(shop, BUSYBOX)
+    with own_engine(lab):
+        dump = compose(shop, "run --rm web")
+        require(dump.stdout == "rows\n" and "naming to" in dump.stderr, f"an implicit build: {dump}")
+        asked = compose(shop, "run --rm --build web")
+        require("naming to" in asked.stdout and asked.stdout.endswith("rows\n"), f"a requested build: {asked}")
+        shop.write("source/Dockerfile", BUSYBOX + "RUN echo no $((6 * 7)) here; false\n")
+        failed = compose(shop, "up -d --build --quiet-build")
+        require(failed.returncode == 1 and not failed.stdout and "no 42 here" in failed.stderr, f"a failed build: {failed}")
     return ""
 
 

@@ -3,9 +3,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -49,15 +49,24 @@ absl::StatusOr<Done> RunDocker(const Words& words, const OutputCallback& output,
   return DoneIfOk(engine::RunTool(words, options));
 }
 
-// Returns BuildKit's error, followed by its summary of the failed step, or else the last line.
+// Returns the builder's error, and the last lines of the failed step. Those begin with its number,
+// as its last one does: "#5 ERROR: ...".
 std::string CauseOfFailedBuild(const std::string& output) {
+  constexpr size_t kMaxLines = 10;
+  const Words lines = absl::StrSplit(output, '\n', absl::SkipWhitespace());
   std::string cause;
-  for (const absl::string_view line : absl::StrSplit(output, '\n', absl::SkipWhitespace())) {
-    if (absl::StartsWith(line, "ERROR") || !cause.starts_with("ERROR")) cause = std::string(line);
+  Words step;
+  for (auto line = lines.begin(); line != lines.end(); ++line) {
+    if (line->starts_with("ERROR") || !cause.starts_with("ERROR")) cause = *line;
+    const std::string number = line->substr(0, line->find(' ') + 1);
+    if (!line->starts_with('#') || !line->starts_with(number + "ERROR")) continue;
+    step.clear();
+    std::copy_if(lines.begin(), line, std::back_inserter(step),
+                 [&number](const std::string& one) { return one.starts_with(number); });
   }
-  const size_t step = output.rfind("\n > ");
-  if (step == std::string::npos) return cause;
-  return cause + output.substr(step, output.find("\n------", step) - step);
+  for (size_t i = step.size() - std::min(step.size(), kMaxLines); i < step.size(); ++i)
+    absl::StrAppend(&cause, "\n", step[i]);
+  return cause;
 }
 
 // BuildKit writes its progress to the standard error. On a terminal, it redraws that itself.

@@ -21,6 +21,7 @@ HeldAddresses::Desired EntryHolder::DesiredNow() const {
     if (entry.method == model::EntryAddress::Method::kDns) continue;
     HeldAddresses::Wanted& wanted = entries[key.name];
     wanted.by_arp = entry.method == model::EntryAddress::Method::kArp;
+    wanted.lingers = !wanted.by_arp;
     for (const auto& [host, report] : view.records().Of<model::EntryReport>())
       wanted.has_holder |= report.held.contains(key.name);
     const auto* const assignment = view.records().Find<model::EntryAssignment>(key);

@@ -159,12 +159,17 @@ absl::Status HeldAddresses::ReconcileOne(const std::string& address, const Wante
   constexpr absl::Duration kAnnouncePause = absl::Seconds(1);
   // The failure is reported this long, so that the address does not come straight back.
   constexpr absl::Duration kFailurePause = absl::Seconds(30);
+  // A provider may change its routes some time after the command has ended.
+  constexpr absl::Duration kLinger = absl::Seconds(30);
   const absl::Time now = absl::Now();
   Memory& memory = memory_[address];
   const bool holds = devices_.contains(address);
   memory.is_ours |= holds || wanted.has_holder;
+  if (wanted.assigned != false) memory.assigned = now;
+  const bool lingers =
+      wanted.lingers && wanted.assigned == false && now - memory.assigned < kLinger;
   const bool should_hold = ShouldHold({.holds = holds,
-                                       .assigned = wanted.assigned,
+                                       .assigned = lingers ? std::nullopt : wanted.assigned,
                                        .has_lease = has_lease,
                                        .hears_rival = now - memory.rival_heard < 4 * kAnnouncePause,
                                        .has_yielded = memory.has_yielded});

@@ -18,6 +18,7 @@ class HeldAddresses {
   struct Wanted {
     bool by_arp = false;
     std::optional<bool> assigned = {};  // As in Tenure.
+    bool lingers = false;               // It stays for a while after it has moved.
     bool has_holder = false;            // A host reports that it holds it, or did so last.
   };
   struct Desired {
@@ -37,6 +38,7 @@ class HeldAddresses {
     absl::Time claim_heard = absl::InfinitePast();
     absl::Time first_probed = absl::InfiniteFuture();
     absl::Time probed = absl::InfinitePast();
+    absl::Time assigned = absl::InfinitePast();
     absl::Time announced = absl::InfinitePast();
     bool has_yielded = false;
     absl::Time failed = absl::InfinitePast();

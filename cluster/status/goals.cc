@@ -73,25 +73,26 @@ GoalState OldCopiesDiscarded(const model::ClusterView& view, const model::AppId&
 
 // Visitors keep coming to the host until the provider has accepted its successor.
 GoalState EntryAddressesLeft(const model::ClusterView& view, const std::string& host) {
+  const auto* const report = view.records().Find<model::EntryReport>({.scope = host});
+  if (!view.IsLive(host)) return Reached();
   for (const auto& [key, entry] : view.records().Of<model::EntryAddress>()) {
-    const std::set<std::string>& allowed = entry.hosts;
     const auto* const assignment = view.records().Find<model::EntryAssignment>(key);
-    if (assignment == nullptr || (!allowed.empty() && !allowed.contains(host))) continue;
-    const bool has_successor = absl::c_any_of(view.hosts(), [&](const auto& other) {
-      return other.second.live && !other.second.drained() &&
-             (allowed.empty() || allowed.contains(other.first));
-    });
-    const auto* const report = view.records().Find<model::EntryReport>({.scope = host});
-    const bool may_be_former = entry.method == model::EntryAddress::Method::kDns ||
-                               (report != nullptr && report->held.contains(key.name));
-    const bool leads_here =
-        assignment->hosts.contains(host) || (!assignment->applied && may_be_former);
-    if (!has_successor || !leads_here) continue;
+    if (assignment == nullptr) continue;
+    const bool is_assigned = assignment->hosts.contains(host);
+    const bool may_be_former =
+        entry.method == model::EntryAddress::Method::kDns
+            ? !assignment->applied && (entry.hosts.empty() || entry.hosts.contains(host))
+            : report != nullptr && report->held.contains(key.name);
+    if (!is_assigned && !may_be_former) continue;
     const std::string step =
         absl::StrCat("the entry address ", key.name, " may still lead to ", host);
-    return UnderWay{.steps = {step},
-                    .timeout = absl::Seconds(45),
-                    .error = absl::FailedPreconditionError(step + "; see `kvctl entry ls`")};
+    const absl::Status error = absl::FailedPreconditionError(
+        absl::StrCat(step, ": ",
+                     assignment->error.value_or(is_assigned ? "no other host can take it"
+                                                            : "the provider is slow"),
+                     "; see `kvctl entry ls`"));
+    if (is_assigned || assignment->error) return Blocked{error, absl::Seconds(15)};
+    return UnderWay{.steps = {step}, .timeout = absl::Seconds(90), .error = error};
   }
   return Reached();
 }

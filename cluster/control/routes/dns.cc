@@ -253,13 +253,20 @@ Future<model::EntryAssignment> AddEntry(const Context& context, std::string name
     if (problem->kind == model::RouteProblem::Kind::kPending)
       return AwaitingScheduler(problem->message);
     // The scheduler may still find another host.
-    return Blocked{absl::FailedPreconditionError(absl::StrCat(
-                       "the entry address is stored, but does not work: ", problem->message)),
-                   absl::Seconds(3)};
+    return Blocked{absl::FailedPreconditionError(problem->message), absl::Seconds(3)};
   };
   ClusterWatch watch(context);
-  KEELSON_AWAIT_OK(watch.WaitFor(in_effect));
-  co_return assignment;
+  KEELSON_AWAIT_RESULT(waited, watch.WaitFor(in_effect));
+  if (waited.ok()) co_return assignment;
+  if (!absl::IsFailedPrecondition(waited.status())) co_return waited.status();
+  // A mistyped address must not be taken later, while its owner reboots.
+  const bool is_removed = entry.method == model::EntryAddress::Method::kArp &&
+                          before.records().Find<model::EntryAddress>({name}) == nullptr;
+  if (is_removed) KEELSON_AWAIT_OK(RemoveEntry(context, name));
+  co_return absl::FailedPreconditionError(
+      absl::StrCat(is_removed ? "the entry address is not added: "
+                              : "the entry address is stored, but does not work: ",
+                   waited.status().message()));
 }
 
 Future<Done> RemoveEntry(const Context& context, std::string name) {

@@ -91,8 +91,8 @@ def wrong_entries_are_refused(lab: Lab) -> None:
         require(done.returncode != 0 and text in done.stderr, str(done))
     require("no quota" in lab.kvctl("doctor", check=False).stdout, "doctor does not show the failing command")
     require(not holders(lab, lab.user.address), "a host has taken the address of another machine")
-    for address in (lab.user.address, "10.99.0.255"):
-        lab.kvctl("entry", "rm", address)
+    require([one["name"] for one in lab.json("entry", "ls")["entries"]] == [BY_COMMAND], "a refused address is stored")
+    lab.kvctl("entry", "rm", BY_COMMAND)
 
 
 def add_entries(lab: Lab, knot: Knot, holder: Host) -> None:
@@ -138,7 +138,7 @@ def nothing_is_withdrawn_without_a_quorum(lab: Lab, knot: Knot) -> None:
 
 
 def a_drained_holder_serves_until_the_command_succeeds(lab: Lab) -> None:
-    wait_until("one host has the address", lambda: len(holders(lab, BY_COMMAND)) == 1, 30)
+    wait_until("one host has the address", lambda: len(holders(lab, BY_COMMAND)) == 1, 60)
     [former] = holders(lab, BY_COMMAND)
     wait_until("the address serves", partial(is_served_by, lab, BY_COMMAND, former), 30)
     say(f"draining {former.name} while the provider fails")
@@ -148,8 +148,11 @@ def a_drained_holder_serves_until_the_command_succeeds(lab: Lab) -> None:
     require(serves(lab, BY_COMMAND), "the former holder has dropped the address")
     lab.user.run("chmod", "+x", "/root/router")
     lab.kvctl("node", "drain", former.name, "--wait")
-    wait_until("the former holder drops it", lambda: former not in holders(lab, BY_COMMAND), 10)
-    require(serves(lab, BY_COMMAND), "the successor does not serve")
+    require(former not in holders(lab, BY_COMMAND) and serves(lab, BY_COMMAND), "the successor does not serve")
+    [holder] = holders(lab, BY_ARP)
+    lab.kvctl("entry", "add", BY_ARP, "--arp", "--hosts", holder.name)
+    drained = lab.kvctl("node", "drain", holder.name, "--wait", check=False)
+    require(drained.returncode == 1 and "no other host can take it" in drained.stderr, str(drained))
 
 
 def a_holder_without_an_agent_yields(lab: Lab) -> None:

@@ -1,6 +1,6 @@
-"""Runs the tests of the drivers against the oldest and the newest rsync and restic of Debian.
+"""Runs the tests of the drivers and the network against Debian's oldest and newest rsync, restic and nft.
 
-Usage: versions.py PROGRAMS [--quick]. With --quick, it runs only those of the oldest rsync.
+Usage: versions.py PROGRAMS [--quick]. With --quick, it runs only the oldest rsync, and one test with the nft of Debian 13.
 The packages are unpacked into build/lab once. Delete them there to get newer ones.
 """
 
@@ -22,9 +22,10 @@ from lab.debian import Archive
 # The main archive of Debian 12 has rsync 3.2 and restic 0.14, the oldest that the agent accepts.
 OLDEST = {"rsync": "version 3.2.", "restic": "restic 0.14."}
 SUITES = ("bookworm", "trixie", "unstable")
+NETWORK_TESTS = ("clients", "hosts", "services", "faults", "resolver")
 
 
-def program(suite: str, package: str) -> list[str]:
+def program(suite: str, package: str, path: str = "") -> list[str]:
     """Returns the command that runs the package's program with the libraries of its own suite."""
     def make(scratch: Path, root: Path) -> None:
         archive = Archive(suite, scratch)
@@ -36,7 +37,7 @@ def program(suite: str, package: str) -> list[str]:
     root = cached(f"whole-{package}-{suite}", f"downloading {package} from Debian {suite}", make)
     loader = next(path for path in root.rglob("ld-linux*") if not path.is_symlink())
     libraries = ":".join(str(path) for path in root.glob("**/lib/*-linux-gnu"))
-    return [str(loader), "--library-path", libraries, str(root / "usr/bin" / package)]
+    return [str(loader), "--library-path", libraries, str(root / (path or f"usr/bin/{package}"))]
 
 
 @contextlib.contextmanager
@@ -70,10 +71,29 @@ def passes(programs: Path, suite: str, name: str) -> bool:
         return subprocess.call([programs / f"{name}_test", "--gtest_brief=1"], env=variables) == 0
 
 
+def network_passes(programs: Path, suite: str, test: str) -> bool:
+    """The network process ignores PATH, so a mount namespace has the other nft in the place of the system's."""
+    command = program(suite, "nftables", "usr/sbin/nft")
+    print(subprocess.check_output([*command, "--version"], text=True).strip(), flush=True)
+    with tempfile.TemporaryDirectory() as scratch:
+        wrapper = Path(scratch) / "nft"
+        wrapper.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n')
+        wrapper.chmod(0o755)
+        script = Path(__file__).parent / f"cluster_net/net_{test}_test.py"
+        return subprocess.call(["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /usr/sbin/nft; exec "$@"',
+                                wrapper, "/usr/bin/python3", "-B", script, programs]) == 0
+
+
 def main() -> None:
+    count = 1 if "--quick" in sys.argv else None
     runs = [(suite, name) for name in OLDEST for suite in SUITES]
-    failed = [f"{name} of {suite}" for suite, name in (runs[:1] if "--quick" in sys.argv else runs)
-              if not passes(Path(sys.argv[1]), suite, name)]
+    failed = [f"{name} of {suite}" for suite, name in runs[:count] if not passes(Path(sys.argv[1]), suite, name)]
+    if os.geteuid() == 0:
+        runs = [(suite, test) for suite in SUITES[1:] for test in NETWORK_TESTS]
+        failed += [f"net_{test}_test with the nft of {suite}" for suite, test in runs[:count]
+                   if not network_passes(Path(sys.argv[1]), suite, test)]
+    else:
+        print("skipped: the tests with other versions of nft need root")
     sys.exit(f"failed: {', '.join(failed)}" if failed else 0)
 
 

@@ -18,5 +18,5 @@ keelson_library(keelson_net
        links/namespace_watch.cc links/netlink.cc network.cc process/network_control.cc links/ping.cc
        ports/port_holder.cc ports/port_sharing.cc process/program_id.cc ports/relay.cc ports/relay_pool.cc
        firewall/repair_timer.cc process/socket_stock.cc process/state_file.cc process/state_response.cc
-       process/state_saver.cc ports/udp_port.cc
+       process/state_saver.cc ports/udp_port.cc firewall/client_source_rule.cc
   DEPS keelson_net_core keelson_listeners keelson_silence_watch keelson_subprocess keelson_worker_pool keelson_asio)

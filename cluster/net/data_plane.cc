@@ -19,13 +19,13 @@ void Collect(const absl::Status& status, std::vector<std::string>& problems) {
 
 }  // namespace
 
-DataPlane::DataPlane(Commands& commands, FlowTable& flows, TableEvents& events,
+DataPlane::DataPlane(Commands& commands, FlowTable& flows, KernelTables& tables,
                      Interfaces interfaces, uint16_t dns_port)
     : commands_(commands),
       flows_(flows),
       interfaces_(std::move(interfaces)),
       engine_(commands, interfaces_, dns_port),
-      firewall_(commands, events, interfaces_) {}
+      firewall_(commands, tables, interfaces_) {}
 
 std::vector<std::string> DataPlane::Reconcile(const NetworkState& state) {
   std::vector<std::string> problems;

@@ -18,7 +18,7 @@ class Commands;
 // One thread at a time; every call blocks.
 class DataPlane {
  public:
-  DataPlane(Commands& commands, FlowTable& flows, TableEvents& events, Interfaces interfaces,
+  DataPlane(Commands& commands, FlowTable& flows, KernelTables& tables, Interfaces interfaces,
             uint16_t dns_port = 53);
 
   // Compares what there is with `state` and changes what differs. Goes on after a failure; returns

@@ -59,7 +59,7 @@ class NetworkProcess {
   explicit NetworkProcess(const NetworkOptions& options)
       : options_(options),
         core_(DescribeProcess(options.dns_port)),
-        data_plane_(commands(), conntrack_, table_events_, options.interfaces, options.dns_port),
+        data_plane_(commands(), conntrack_, tables_, options.interfaces, options.dns_port),
         flush_guard_(commands()),
         dns_(loop_, stock_, options.dns_port),
         registry_dns_(loop_, stock_, 0, DnsClients::kOtherMachines),
@@ -104,7 +104,7 @@ class NetworkProcess {
   const NetworkOptions options_;
   SystemCommands system_;
   Conntrack conntrack_;
-  KernelTableEvents table_events_;
+  NetlinkTables tables_;
   asio::io_context loop_;
   SocketStock stock_;
   OwnedFd predecessor_;  // until its sockets are in use here

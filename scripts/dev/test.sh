@@ -30,7 +30,7 @@ run_ctest() {
 test_fast() { need zsh fish rsync restic openssh-client; build release --target fast_tests; run_ctest release fast; }
 # They wait more than they compute.
 test_servers() { need_peers; need_browser; need python3-kazoo curl zstd restic openssh-client openssl iproute2 nftables iptables python3-dnspython; build release --target process_tests; run_ctest release process -j 3; }
-test_versions() { need openssh-client; build release --target rsync_test restic_test; python3 -B tests/versions.py build/release/bin "$@"; }
+test_versions() { need openssh-client iproute2 nftables iptables python3-dnspython; build release --target rsync_test restic_test net_process; python3 -B tests/versions.py build/release/bin "$@"; }
 test_etcd() { need_peers; build release --target etcd_tests; run_ctest release etcd -j 2; }
 test_process() { test_servers; test_etcd; }
 test_outside() { need zstd make; build release --target outside_tests; run_ctest release outside "$@"; }
@@ -191,7 +191,7 @@ test_the_rest() {
   part 'new code' check_new_code
   part 'reference' cmd_docs
   part 'build the rest' build release
-  part 'oldest rsync' test_versions --quick
+  part 'oldest rsync, newer nft' test_versions --quick
   part 'against etcd' test_etcd
   part 'library from outside' test_outside -E fetch_content
   part 'containers' test_containers --brief --checks "$(IFS=,; echo "${ci_checks[*]}")"
@@ -217,7 +217,7 @@ test_long() {
   part 'build release' build release --target kvd kvctl kvagent keelson_sim keelson_hosts_sim
   start_seeds --ci --ci
   part 'all container checks' test_containers --checks
-  part 'versions of rsync, restic' test_versions
+  part 'versions of programs' test_versions
   part 'Helm chart' test_kubernetes
   part 'upgrade and rollback' python3 tests/released/rollback_test.py build/release/bin
   part 'packages and manual' cmd_package --test

@@ -40,7 +40,7 @@ constexpr char kFdb[] =
     R"([{"mac":"02:4b:0a:d2:02:00","dst":"10.99.0.12","flags":["self"],"state":"permanent"}])";
 
 // Remembers what is run. Lists back what nft was given.
-class FakeKernel final : public Commands, public FlowTable, public TableEvents {
+class FakeKernel final : public Commands, public FlowTable, public KernelTables {
  public:
   absl::StatusOr<std::string> Run(const std::vector<std::string>& words,
                                   std::string_view input) override {
@@ -64,6 +64,11 @@ class FakeKernel final : public Commands, public FlowTable, public TableEvents {
   std::optional<int> TakeTransactionCount() override {
     const int count = std::exchange(transactions, 0);
     return loses_events ? std::nullopt : std::optional(count);
+  }
+
+  absl::Status AddClientSourceRule() override {
+    ++transactions;
+    return absl::OkStatus();
   }
 
   void Write(std::string_view text) {

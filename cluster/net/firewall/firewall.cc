@@ -67,7 +67,8 @@ Addresses LockedContainers(const NetworkState& state) {
 // - Conntrack translates a flow by its first packet, and may still know an earlier flow from the
 //   same port of the proxy. Each UDP flow therefore has its own zone. A TCP connection that meets
 //   an earlier entry is refused, and the proxy tries again from another port.
-// - A packet that conntrack does not translate would arrive with the host's address.
+// - A packet that conntrack does not translate would arrive with the host's address. For the same
+//   reason, `client_source` drops packets until it has the rule of client_source_rule.h.
 constexpr char kClientFrame[] = R"(table ip keelson {
 	chain client_arrives {
 		@nh,160,16 != OPTION return
@@ -84,11 +85,14 @@ constexpr char kClientFrame[] = R"(table ip keelson {
 		type filter hook output priority raw; policy accept;
 		ip hdrlength 7 jump client_arrives
 	}
+	chain client_source {
+		drop
+	}
 	chain client_postrouting {
 		type nat hook postrouting priority 80; policy accept;
 		oifname { "DEVICE", "TUNNEL" } return
 		ip saddr & HOST_BITS != 0.0.0.0 return
-		ip hdrlength 7 @nh,160,16 OPTION ip saddr & MASK == @cluster snat to @nh,192,32
+		ip hdrlength 7 @nh,160,16 OPTION ip saddr & MASK == @cluster goto client_source
 	}
 }
 )";
@@ -291,6 +295,8 @@ std::string WholeFirewall(const FirewallPlan& plan) {
 std::string FirewallChange(const FirewallPlan& from, const FirewallPlan& to) {
   return from.frame == to.frame ? Difference(from, to).Text() : WholeFirewall(to);
 }
+
+bool IsWholeFirewall(const std::string& input) { return input.starts_with(FirewallRemoval()); }
 
 std::string FirewallRemoval() {
   std::string text;

@@ -46,4 +46,7 @@ std::string WholeFirewall(const FirewallPlan& plan);
 std::string FirewallChange(const FirewallPlan& from, const FirewallPlan& to);
 std::string FirewallRemoval();
 
+// Whether that input replaces the tables. AddClientSourceRule must then follow it.
+bool IsWholeFirewall(const std::string& input);
+
 }  // namespace keelson::net

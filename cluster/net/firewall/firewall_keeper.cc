@@ -7,8 +7,8 @@
 
 namespace keelson::net {
 
-FirewallKeeper::FirewallKeeper(Commands& commands, TableEvents& events, Interfaces interfaces)
-    : commands_(commands), events_(events), interfaces_(std::move(interfaces)) {}
+FirewallKeeper::FirewallKeeper(Commands& commands, KernelTables& tables, Interfaces interfaces)
+    : commands_(commands), tables_(tables), interfaces_(std::move(interfaces)) {}
 
 absl::StatusOr<FirewallKeeper::Found> FirewallKeeper::Reconcile(
     const NetworkState& state, const std::optional<std::string>& bridge_mac) {
@@ -36,9 +36,11 @@ absl::StatusOr<FirewallKeeper::Found> FirewallKeeper::Write(
   if (!rules.empty()) {
     listing_.reset();
     KEELSON_TRY(commands_.Run({"nft", "-f", "-"}, rules).status());
-    const std::optional<int> transactions = events_.TakeTransactionCount();
+    const bool is_whole = IsWholeFirewall(rules);
+    if (is_whole) KEELSON_TRY(tables_.AddClientSourceRule());
+    const std::optional<int> transactions = tables_.TakeTransactionCount();
     // Another program has written at the same moment, so the next call replaces the tables.
-    if (transactions > 1) return found;
+    if (transactions > (is_whole ? 2 : 1)) return found;
     if (!transactions) {
       KEELSON_TRY_VALUE(listing, List());
       listing_ = std::move(listing);
@@ -51,7 +53,7 @@ absl::StatusOr<FirewallKeeper::Found> FirewallKeeper::Write(
 void FirewallKeeper::RecordListing() {
   if (listing_) return;
   auto listing = List();
-  if (events_.TakeTransactionCount() != 0) {
+  if (tables_.TakeTransactionCount() != 0) {
     applied_.reset();
   } else if (listing.ok()) {
     listing_ = *std::move(listing);
@@ -64,7 +66,7 @@ absl::Status FirewallKeeper::Remove() {
 }
 
 bool FirewallKeeper::IsIntact() {
-  const bool untouched = events_.TakeTransactionCount() == 0;
+  const bool untouched = tables_.TakeTransactionCount() == 0;
   if (!applied_) return false;
   if (untouched) return true;
   if (!listing_) return false;

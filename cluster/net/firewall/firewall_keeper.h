@@ -11,13 +11,16 @@ namespace keelson::net {
 
 class Commands;
 
-// Tells whether our tables have changed. A listing tells that too, but grows with the cluster.
-class TableEvents {
+// Our tables, as far as they are reached without nft.
+class KernelTables {
  public:
-  virtual ~TableEvents() = default;
+  virtual ~KernelTables() = default;
 
   // Returns how many transactions have changed our tables since the previous call, if it is known.
+  // A listing shows a change too, but grows with the cluster.
   virtual std::optional<int> TakeTransactionCount() = 0;
+  // See client_source_rule.h.
+  virtual absl::Status AddClientSourceRule() = 0;
 };
 
 // One thread at a time; every call blocks.
@@ -25,7 +28,7 @@ class FirewallKeeper {
  public:
   enum class Found { kIntact, kDamaged };
 
-  FirewallKeeper(Commands& commands, TableEvents& events, Interfaces interfaces);
+  FirewallKeeper(Commands& commands, KernelTables& tables, Interfaces interfaces);
 
   // Returns how the tables were found. Damaged or unknown tables are replaced as a whole.
   absl::StatusOr<Found> Reconcile(const NetworkState& state,
@@ -49,7 +52,7 @@ class FirewallKeeper {
   absl::StatusOr<std::string> List();
 
   Commands& commands_;
-  TableEvents& events_;
+  KernelTables& tables_;
   const Interfaces interfaces_;
   FlowTimeouts timeouts_ = FlowTimeouts::kDefault;  // of the present tables
   std::optional<Inputs> applied_;       // what the tables were made from, if that went well

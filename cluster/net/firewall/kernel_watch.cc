@@ -11,6 +11,7 @@
 #include <fstream>
 #include <utility>
 
+#include "cluster/net/firewall/client_source_rule.h"
 #include "cluster/net/firewall/engine_firewall.h"
 #include "cluster/net/links/netlink.h"
 
@@ -121,14 +122,16 @@ void KernelWatch::PollLegacyRules() {
   if (std::exchange(legacy_summary_, summary) != summary) events_.disturbed();
 }
 
-KernelTableEvents::KernelTableEvents() : socket_(SubscribeToRules()) {
+NetlinkTables::NetlinkTables() : socket_(SubscribeToRules()) {
   // The events of all programs wait here between two calls, which are up to 30 s apart.
   constexpr int kBytes = 8 << 20;
   if (socket_.ok())
     ::setsockopt(socket_->get(), SOL_SOCKET, SO_RCVBUFFORCE, &kBytes, sizeof kBytes);
 }
 
-std::optional<int> KernelTableEvents::TakeTransactionCount() {
+absl::Status NetlinkTables::AddClientSourceRule() { return net::AddClientSourceRule(); }
+
+std::optional<int> NetlinkTables::TakeTransactionCount() {
   if (!socket_.ok()) return std::nullopt;
   int count = 0;
   bool counted = false;

@@ -48,11 +48,12 @@ class KernelWatch {
 };
 
 // The kernel queues the events of a transaction before `nft` exits. One thread at a time.
-class KernelTableEvents final : public TableEvents {
+class NetlinkTables final : public KernelTables {
  public:
-  KernelTableEvents();
+  NetlinkTables();
 
   std::optional<int> TakeTransactionCount() override;
+  absl::Status AddClientSourceRule() override;
 
  private:
   const absl::StatusOr<OwnedFd> socket_;

@@ -37,6 +37,14 @@ std::string MakeAttribute(uint16_t type, std::string_view content) {
   return bytes;
 }
 
+std::string MakeNetlinkRequest(uint16_t type, uint16_t flags, std::string_view payload) {
+  nlmsghdr header{};
+  header.nlmsg_len = static_cast<uint32_t>(sizeof header + payload.size());
+  header.nlmsg_type = type;
+  header.nlmsg_flags = static_cast<uint16_t>(NLM_F_REQUEST | flags);
+  return std::string(reinterpret_cast<const char*>(&header), sizeof header).append(payload);
+}
+
 std::string_view NetlinkMessage::Text(size_t header_size, uint16_t attribute) const {
   const std::string_view bytes = FindAttribute(payload, header_size, attribute);
   return bytes.substr(0, bytes.find('\0'));
@@ -86,12 +94,7 @@ bool ReadNetlink(int socket, const NetlinkReader& read) {
 
 bool AskNetlink(int socket, uint16_t type, uint16_t flags, std::string_view payload,
                 const NetlinkReader& read) {
-  nlmsghdr header{};
-  header.nlmsg_len = static_cast<uint32_t>(sizeof header + payload.size());
-  header.nlmsg_type = type;
-  header.nlmsg_flags = static_cast<uint16_t>(NLM_F_REQUEST | flags);
-  std::string request(reinterpret_cast<const char*>(&header), sizeof header);
-  request += payload;
+  const std::string request = MakeNetlinkRequest(type, flags, payload);
   if (::send(socket, request.data(), request.size(), 0) < 0) return false;
   bool failed = false;
   const bool complete = ReadNetlink(socket, [&](const NetlinkMessage& message) {

@@ -35,6 +35,9 @@ std::string_view FindAttribute(std::string_view payload, size_t header_size, uin
 // Returns the bytes of an attribute, with its padding.
 std::string MakeAttribute(uint16_t type, std::string_view content);
 
+// Returns the bytes of a request, with its header.
+std::string MakeNetlinkRequest(uint16_t type, uint16_t flags, std::string_view payload);
+
 using NetlinkReader = std::function<void(const NetlinkMessage& message)>;
 
 // Returns a non-blocking socket that receives the events of the multicast `groups`, a bit mask.

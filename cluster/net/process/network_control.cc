@@ -38,8 +38,8 @@ absl::Status RemoveNetwork(const NetworkOptions& options) {
   Conntrack conntrack;
   Commands& commands = options.commands != nullptr ? *options.commands : system;
   RemoveProbeTarget(commands);
-  KernelTableEvents events;
-  DataPlane data_plane(commands, conntrack, events, options.interfaces);
+  NetlinkTables tables;
+  DataPlane data_plane(commands, conntrack, tables, options.interfaces);
   const std::vector<std::string> problems = data_plane.Remove();
   ::unlink(options.state_file.c_str());
   ::unlink(options.control_socket.c_str());

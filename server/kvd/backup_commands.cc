@@ -44,8 +44,8 @@ absl::StatusOr<std::string> VerifyChainIn(storage::FileSystem& fs, const Chain& 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Backup>> OpenBackupAt(storage::FileSystem& fs,
-                                                     const std::string& path,
-                                                     const std::string& at) {
+                                                     const std::string& path, const std::string& at,
+                                                     BackupUse use) {
   std::optional<NumberOrTime> target;
   if (at != "latest") {
     const auto parsed = ParseNumberOrTime(at, absl::Now(), absl::LocalTimeZone());
@@ -62,7 +62,11 @@ absl::StatusOr<std::unique_ptr<Backup>> OpenBackupAt(storage::FileSystem& fs,
                     FormatPointInTime(moment->chain.last->time));
   }
   if (!moment->chain.series) source += ", which has no change file";
-  std::fprintf(stderr, "restoring from %s; give all members the same --at\n", source.c_str());
+  if (use == BackupUse::kRestore) {
+    std::fprintf(stderr, "restoring from %s; give all members the same --at\n", source.c_str());
+  } else {
+    std::fprintf(stderr, "converting %s\n", source.c_str());
+  }
   return OpenMoment(fs, *std::move(moment), RecordedHash::kIgnore);
 }
 

@@ -1,4 +1,4 @@
-// The parts of `kvd snapshot` that read continuous backups: `restore --at` and `verify`.
+// The parts of `kvd snapshot` that read continuous backups: `--at` and `verify`.
 #pragma once
 
 #include <memory>
@@ -9,11 +9,13 @@
 
 namespace keelson::server {
 
+enum class BackupUse { kRestore, kConvert };
+
 // Opens the moment that `at`, the value of --at, names in a backup or a directory of backups.
 // Reports the chosen backup on stderr. InvalidArgument: `at` is no revision or time.
 absl::StatusOr<std::unique_ptr<Backup>> OpenBackupAt(storage::FileSystem& fs,
-                                                     const std::string& path,
-                                                     const std::string& at);
+                                                     const std::string& path, const std::string& at,
+                                                     BackupUse use);
 
 // For a restore without --at. Refuses a directory, and warns if `path` has a change file.
 absl::Status CheckRestoreWithoutMoment(storage::FileSystem& fs, const std::string& path);

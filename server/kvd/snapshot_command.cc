@@ -21,11 +21,11 @@
 #include "server/etcd/etcd_backup.h"
 #include "server/etcd/etcd_dump.h"
 #include "server/kvd/backup_commands.h"
+#include "server/kvd/convert_command.h"
 #include "server/kvd/flag_checks.h"
 #include "server/kvd/flags.h"
 #include "server/kvd/initial_cluster.h"
 #include "server/loop/system_random.h"
-#include "server/node/convert.h"
 #include "server/node/restore.h"
 #include "server/zookeeper/import.h"
 #include "storage/fs/posix_fs.h"
@@ -40,8 +40,19 @@ constexpr const char* kUsage =
 kvd snapshot status FILE [-o table|json|simple]
     Checks the file and prints what it holds.
 
-kvd snapshot convert FILE OUT
+kvd snapshot convert FILE OUT [--to etcd]
     Writes a backup for etcd from a snapshot of Keelson; `etcdutl snapshot restore` restores it.
+
+kvd snapshot convert FILE DIR --to zookeeper [flags]
+    Writes a dataDir for ZooKeeper 3.8 or 3.9, with the znodes, their ACLs and their sequence
+    counters. DIR must be empty or missing. Copy it to every server of the ensemble. Sessions
+    expire, and ZooKeeper deletes their ephemeral nodes after the session timeout.
+      --keep-sessions                     lets clients resume the sessions that began on ZooKeeper;
+                                          safe only if no client was served after the backup
+      --drop-other-keys                   leaves out the keys outside /zookeeper/; without it, a
+                                          backup that has such keys is refused
+      --at REVISION|TIME|latest           the moment to convert from `kvctl backup --follow`;
+                                          FILE may then be the directory of the backups
 
 kvd snapshot dump FILE
     Prints the users, the roles and the keys without a lease of a backup in the format of etcd, as
@@ -84,7 +95,8 @@ struct Flags {
   std::vector<std::string> files;
 };
 
-constexpr std::array<std::string_view, 2> kSwitches = {"skip-hash-check", "mark-compacted"};
+constexpr std::array<std::string_view, 2> kRestoreSwitches = {"skip-hash-check", "mark-compacted"};
+constexpr std::array<std::string_view, 2> kConvertSwitches = {"keep-sessions", "drop-other-keys"};
 // What kvd itself knows by the same name.
 constexpr std::array<std::string_view, 6> kMemberFlags = {"name",
                                                           "data-dir",
@@ -107,7 +119,8 @@ absl::StatusOr<Flags> Split(const std::vector<std::string>& arguments, size_t fi
       continue;
     }
     const std::string name = reader.name();
-    const auto value = Has(kSwitches, name) ? reader.SwitchValue() : reader.TakeValue();
+    const bool is_switch = Has(kRestoreSwitches, name) || Has(kConvertSwitches, name);
+    const auto value = is_switch ? reader.SwitchValue() : reader.TakeValue();
     if (!value) return absl::InvalidArgumentError(absl::StrCat("--", name, " needs a value"));
     flags.values[name] = *value;
   }
@@ -237,23 +250,16 @@ absl::Status RunStatus(const Flags& flags) {
 }
 
 absl::Status RunConvert(const Flags& flags) {
-  if (!flags.values.empty()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("convert knows no --", flags.values.begin()->first));
+  absl::StatusOr<std::string> report;
+  {
+    ProgressLine line;
+    const auto show = [&line](const char* what, uint64_t done, uint64_t total) {
+      line.Show(what, done, total);
+    };
+    report = ConvertSnapshot({flags.files[0], flags.files[1], flags.values, show});
   }
-  storage::PosixFileSystem fs;
-  ProgressLine line;
-  const std::string& out = flags.files[1];
-  const auto versions = ConvertToEtcd(
-      fs, flags.files[0], out,
-      [&line](const char* what, uint64_t done, uint64_t total) { line.Show(what, done, total); });
-  if (absl::IsInvalidArgument(versions.status())) {
-    return absl::DataLossError(versions.status().message());
-  }
-  if (!versions.ok()) return versions.status();
-  std::printf("wrote %lld versions of keys into %s: `etcdutl snapshot restore %s` restores them\n",
-              static_cast<long long>(*versions), out.c_str(), out.c_str());
-  return absl::OkStatus();
+  if (report.ok()) std::puts(report->c_str());
+  return report.status();
 }
 
 absl::Status RunDump(const Flags& flags) {
@@ -292,7 +298,7 @@ absl::StatusOr<RestoreOptions> RestoreOptionsOf(const Flags& flags) {
       continue;  // ChooseBackup reads it
     } else if (name == "bump-revision") {
       bump = value;
-    } else if (Has(kSwitches, name) && (value == "true" || value == "false")) {
+    } else if (Has(kRestoreSwitches, name) && (value == "true" || value == "false")) {
       (name == "mark-compacted" ? mark_compacted : options.skip_checksum) = value == "true";
     } else {
       return absl::InvalidArgumentError(absl::StrCat("restore knows no --", name, "=", value));
@@ -328,7 +334,7 @@ absl::StatusOr<std::shared_ptr<const Backup>> ChooseBackup(storage::FileSystem& 
   if (has_logs)
     return absl::InvalidArgumentError(
         absl::StrCat(path, " is not a data directory of ZooKeeper: it has no version-2"));
-  if (at != flags.values.end()) return OpenBackupAt(fs, path, at->second);
+  if (at != flags.values.end()) return OpenBackupAt(fs, path, at->second, BackupUse::kRestore);
   KEELSON_TRY(CheckRestoreWithoutMoment(fs, path));
   return nullptr;
 }

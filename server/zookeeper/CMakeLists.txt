@@ -7,3 +7,8 @@ keelson_library(keelson_zookeeper
 keelson_library(keelson_zookeeper_import
   SRCS import.cc imported_tree.cc log_file.cc snapshot_file.cc
   DEPS keelson_znodes keelson_node z snappy)
+
+# Writes ZooKeeper's data directory.
+keelson_library(keelson_zookeeper_export
+  SRCS export.cc export_plan.cc snapshot_writer.cc
+  DEPS keelson_zookeeper_import keelson_apply z)

@@ -11,6 +11,15 @@
 
 namespace keelson::server::zookeeper {
 
+// A snapshot marks containers and TTL nodes in the owner's field. The TTL has the lowest 40 bits.
+inline constexpr int64_t kContainerOwner = INT64_MIN;
+inline constexpr uint64_t kTtlOwnerMark = 0xff0000;
+// The ACL that allows everything needs no entry in a snapshot's table.
+inline constexpr int64_t kOpenAclNumber = -1;
+
+// The files hold no passwords. Returns the SHA-256 of the one that ZooKeeper expects of a session.
+std::string HashOfDerivedPassword(int64_t session);
+
 // Returns the bytes of a snapshot, which the suffix of `name` may mark as compressed.
 absl::StatusOr<std::string> DecompressSnapshot(std::string_view name, std::string bytes);
 

@@ -68,19 +68,6 @@ ImportedTree ReadNewestSnapshot(FileSystem& fs, const std::vector<ZxidFile>& sna
   return tree;
 }
 
-// ZooKeeper derives a password from the session's id with java.util.Random and this constant.
-std::string PasswordOfSession(int64_t session) {
-  constexpr uint64_t kSecret = 0xB3415C00;
-  constexpr uint64_t kMultiplier = 0x5DEECE66D;
-  uint64_t state = static_cast<uint64_t>(session) ^ kSecret ^ kMultiplier;
-  std::string password;
-  while (password.size() < 16) {
-    state = state * kMultiplier + 0xB;
-    AppendLittle(static_cast<uint32_t>(state >> 16), &password);
-  }
-  return password;
-}
-
 // Fills an empty store in batches.
 class StoreFiller {
  public:
@@ -89,9 +76,7 @@ class StoreFiller {
   absl::Status AddSession(int64_t id, int32_t timeout_ms, int64_t zxid) {
     v1::ZooKeeperSession session;
     session.set_timeout_ms(timeout_ms);
-    Sha256 hash;
-    hash.Add(PasswordOfSession(id));
-    session.set_password_hash(hash.Finish());
+    session.set_password_hash(HashOfDerivedPassword(id));
     batch_->PutLease(id, absl::StrCat(std::max(timeout_ms, 0) / 1000 + 2));
     return Add({zookeeper_keys::SessionKey(id), session.SerializeAsString(), zxid, zxid, 1, id});
   }

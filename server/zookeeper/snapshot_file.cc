@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/sha256.h"
 #include "base/try.h"
 #include "server/znodes/acl.h"
 #include "server/zookeeper/files.h"
@@ -55,12 +56,11 @@ absl::StatusOr<std::string> Unsnappy(std::string_view bytes) {
   return text;
 }
 
-// Containers and TTL nodes are marked in the owner's field.
 void SetOwner(int64_t owner, const ImportedTree& tree, v1::Znode* node) {
-  constexpr uint64_t kTtlMark = 0xff0000;
-  if (owner == INT64_MIN) {
+  if (owner == kContainerOwner) {
     node->set_container(true);
-  } else if (static_cast<uint64_t>(owner) >> 40 == kTtlMark && !tree.sessions.contains(owner)) {
+  } else if (static_cast<uint64_t>(owner) >> 40 == kTtlOwnerMark &&
+             !tree.sessions.contains(owner)) {
     node->set_ttl_ms(owner & kMaxTtlMs);
   } else if (owner != 0) {
     node->set_ephemeral_owner(owner);
@@ -81,8 +81,7 @@ void ReadStoredStat(JuteReader& in, const ImportedTree& tree, v1::Znode* node) {
 
 // A snapshot can lack an ACL that was first used while it was written. The log then sets it.
 void ReadNodes(JuteReader& in, ImportedTree* tree) {
-  constexpr int64_t kOpenAcl = -1;
-  std::map<int64_t, Acl> acls = {{kOpenAcl, Acl()}};
+  std::map<int64_t, Acl> acls = {{kOpenAclNumber, Acl()}};
   for (size_t left = in.Count(12); left > 0; --left) {
     const int64_t number = in.Long();
     acls[number] = ToAcl(ReadAcl(in));
@@ -103,6 +102,21 @@ void ReadNodes(JuteReader& in, ImportedTree* tree) {
 uint32_t Adler32(std::string_view bytes) {
   return static_cast<uint32_t>(
       adler32_z(1, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
+}
+
+// ZooKeeper derives a password from the session's id with java.util.Random and this constant.
+std::string HashOfDerivedPassword(int64_t session) {
+  constexpr uint64_t kSecret = 0xB3415C00;
+  constexpr uint64_t kMultiplier = 0x5DEECE66D;
+  uint64_t state = static_cast<uint64_t>(session) ^ kSecret ^ kMultiplier;
+  std::string password;
+  while (password.size() < 16) {
+    state = state * kMultiplier + 0xB;
+    AppendLittle(static_cast<uint32_t>(state >> 16), &password);
+  }
+  Sha256 hash;
+  hash.Add(password);
+  return hash.Finish();
 }
 
 absl::StatusOr<std::string> DecompressSnapshot(std::string_view name, std::string bytes) {

@@ -29,7 +29,8 @@ class OfProtocols(Program):
         with open(path_file) as file:
             path = file.read().strip()
         sources = [os.path.join(source, name) for name in os.listdir(source) if name.endswith(".java")]
-        compile_([tool("javac", "openjdk-17-jdk-headless"), "-proc:none", "-d", build, "-cp", path, *sources])
+        if sources:
+            compile_([tool("javac", "openjdk-17-jdk-headless"), "-proc:none", "-d", build, "-cp", path, *sources])
         return f"{build}:{path}"
 
 
@@ -69,10 +70,24 @@ class Kafka(OfProtocols):
     name = "kafka"
     manifest = "pom.xml"
     client = r"<artifactId>(kafka)_2.13</artifactId>\s*<version>([^<]+)<"
-    scenarios = ("on-zookeeper", "move", "lost-member", "lost-broker")
+    scenarios = ("on-zookeeper", "move", "lost-member", "lost-broker", "way-back")
 
     def prepare(self) -> list[str]:
+        tool("etcdctl", "etcd-client")
         return [sys.executable, self.script(), self.classpath("kafka"), self.classpath("curator")]
+
+
+class WayBack(OfProtocols):
+    """Its own pom.xml names ZooKeeper 3.8, and Curator's names 3.9."""
+    name = "way-back"
+    scenarios = ("3.8-standalone", "3.8-ensemble", "3.9-standalone", "3.9-ensemble")
+
+    def title(self) -> str:
+        return "ZooKeeper 3.8 and 3.9"
+
+    def prepare(self) -> list[str]:
+        tool("etcdctl", "etcd-client")
+        return [sys.executable, self.script(), self.classpath("way-back"), self.classpath("curator")]
 
 
 class Solr(OfProtocols):
@@ -159,4 +174,4 @@ class V2Networks(V2Tools):
                 sys.executable, self.script(), self.build]
 
 
-PROGRAMS = (Differential, Kazoo, Curator, Kafka, Solr, ClickHouse, PatroniOnZooKeeper, PatroniOnV2, V2Tools, V2Networks)
+PROGRAMS = (Differential, Kazoo, Curator, Kafka, WayBack, Solr, ClickHouse, PatroniOnZooKeeper, PatroniOnV2, V2Tools, V2Networks)

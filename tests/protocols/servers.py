@@ -85,23 +85,52 @@ def etcd(*flags: str) -> Iterator[Any]:
 
 
 @contextlib.contextmanager
-def zookeeper(classpath: str, directory: str, *properties: str, port: int | None = None) -> Iterator[int]:
-    """Yields the port of a standalone ZooKeeper, and ends it with SIGKILL."""
-    port = port or free_ports(1)[0]
+def zookeeper_process(classpath: str, directory: str, port: int, settings: str, options: Sequence[str]) -> Iterator[None]:
+    """Starts ZooKeeper with further lines of zoo.cfg and options of Java, and ends it with SIGKILL."""
     config = os.path.join(directory, "zoo.cfg")
     with open(config, "w") as file:
         file.write(f"dataDir={directory}\nclientPortAddress=127.0.0.1\nclientPort={port}\ntickTime=2000\n"
-                   "admin.enableServer=false\nextendedTypesEnabled=true\n4lw.commands.whitelist=*\n")
+                   f"admin.enableServer=false\nextendedTypesEnabled=true\n4lw.commands.whitelist=*\n{settings}")
     with open(os.path.join(directory, "zookeeper.log"), "ab") as log:
-        process = subprocess.Popen(
-            ["java", "-XX:+UseSerialGC", "-cp", classpath, *(f"-D{one}" for one in properties),
-             "org.apache.zookeeper.server.ZooKeeperServerMain", config], stdout=log, stderr=log)
+        process = subprocess.Popen(["java", "-XX:+UseSerialGC", "-cp", classpath, *options,
+                                    "org.apache.zookeeper.server.quorum.QuorumPeerMain", config], stdout=log, stderr=log)
     try:
-        until("ZooKeeper serves", lambda: wire.four_letters(port, "isro") == "rw", 120)
-        yield port
+        yield
     finally:
         process.kill()
         process.wait()
+
+
+def await_zookeeper(port: int) -> None:
+    until("ZooKeeper serves", lambda: wire.four_letters(port, "isro") == "rw", 120)
+
+
+@contextlib.contextmanager
+def zookeeper(classpath: str, directory: str, *properties: str, port: int | None = None) -> Iterator[int]:
+    """Yields the port of a standalone ZooKeeper."""
+    port = port or free_ports(1)[0]
+    with zookeeper_process(classpath, directory, port, "", [f"-D{one}" for one in properties]):
+        await_zookeeper(port)
+        yield port
+
+
+@contextlib.contextmanager
+def zookeepers_from(classpath: str, template: str, ports: Sequence[int], *properties: str) -> Iterator[None]:
+    """Runs a server on each port. Its first start copies the dataDir `template`; it has a dataLogDir."""
+    peers = "".join(f"server.{number}=127.0.0.1:{quorum}:{election}\n"
+                    for number, (quorum, election) in enumerate((free_ports(2) for _ in ports), 1))
+    options = ["-Xmx192m", "-XX:TieredStopAtLevel=1", *(f"-D{one}" for one in properties)]
+    with contextlib.ExitStack() as stack:
+        for number, port in enumerate(ports, 1):
+            directory = f"{template}-{number}"
+            if not os.path.exists(directory):
+                shutil.copytree(template, directory)
+            with open(os.path.join(directory, "myid"), "w") as file:
+                file.write(f"{number}\n")
+            settings = f"dataLogDir={directory}-log\ninitLimit=30\nsyncLimit=15\n{peers if len(ports) > 1 else ''}"
+            stack.enter_context(zookeeper_process(classpath, directory, port, settings, options))
+        await_zookeeper(ports[0])
+        yield
 
 
 class V2:

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "proto/etcd/auth.pb.h"
 #include "proto/etcd/kv.pb.h"
 #include "proto/etcd/lease.pb.h"
@@ -28,6 +29,12 @@ absl::Status DoesNotFit(const mvccpb::KeyValue& pair) {
   return absl::DataLossError(absl::StrCat("the backup is damaged: version ", pair.version(),
                                           " of a key at revision ", pair.mod_revision(),
                                           " does not fit those before it"));
+}
+
+// No request gives a first version that is newer than its key, but the import from ZooKeeper does.
+// The revision of an import has no history to replay.
+bool IsImported(const mvccpb::KeyValue& pair) {
+  return pair.version() == 1 && pair.create_revision() < pair.mod_revision();
 }
 
 }  // namespace
@@ -108,6 +115,11 @@ absl::Status EtcdLoader::TakeOld(const etcd::RevisionKey& at, const mvccpb::KeyV
 absl::Status EtcdLoader::ReplayCompactedRevision() {
   if (at_compaction_.empty()) return absl::OkStatus();
   const auto changes = std::exchange(at_compaction_, {});
+  if (std::any_of(changes.begin(), changes.end(),
+                  [](const auto& change) { return IsImported(change.second); })) {
+    for (const auto& [at, pair] : changes) KEELSON_TRY(TakeOld(at, pair));
+    return absl::OkStatus();
+  }
   // In reverse, so that the first change of a key decides what precedes the request.
   for (auto change = changes.rbegin(); change != changes.rend(); ++change) {
     if (auto status = PrepareReplay(change->first, change->second); !status.ok()) return status;

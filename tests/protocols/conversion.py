@@ -31,7 +31,8 @@ def former(session_id: int, zxid: int = 0) -> Any:
 
 
 def stored_node(path: str, data: str = "", counter: int = 0, owner: int = 0) -> tuple[Any, ...]:
-    return (path, data, Long(-1), Long(1), Long(1), Long(1000), Long(1000), 0, counter, 0, Long(owner), Long(1))
+    """The last change of ZooKeeper has touched the node's children."""
+    return (path, data, Long(-1), Long(1), Long(1), Long(1000), Long(1000), 0, counter, 0, Long(owner), Long(IMPORTED_ZXID))
 
 
 def import_tree(cluster: Any, more_nodes: Sequence[tuple[Any, ...]] = ()) -> None:

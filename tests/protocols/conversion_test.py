@@ -67,11 +67,21 @@ class ConversionTest(servers.ClusterTest):
         session.must(wire.EXISTS, "/lasting", False)
 
     def test_a_backup_in_the_format_of_etcd_gives_the_same_tree(self):
+        conversion.import_tree(self.cluster)
         self.restart("--snapshot-format=etcd")
         self.session().must(wire.CREATE, "/a", "one", [(31, "auth", "")], 0)
         before = conversion.read_tree(self.session())
         self.round_trip("--at", "latest")
         self.assertEqual(conversion.read_tree(self.session()), before)
+
+    def test_an_imported_tree_is_restored_from_a_backup_in_the_format_of_etcd(self):
+        conversion.import_tree(self.cluster)
+        self.restart("--snapshot-format=etcd")
+        for value in ("one", "two"):  # The first backup has no change after the import.
+            servers.restore(self.cluster, conversion.save(self.cluster))
+            self.session().must(wire.SET, "/limited", value, -1)
+        data, stat = self.session().must(wire.GET, "/limited", False)
+        self.assertEqual((data, stat.version, stat.czxid, stat.pzxid), (b"two", 2, 1, conversion.IMPORTED_ZXID))
 
     def test_the_zxid_is_a_whole_epoch_ahead_of_the_backup(self):
         conversion.import_tree(self.cluster)

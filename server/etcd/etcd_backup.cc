@@ -98,7 +98,7 @@ absl::StatusOr<std::unique_ptr<EtcdBackup>> EtcdBackup::Open(storage::FileSystem
   const auto got = (*again)->ReadAt(0, head.size(), head.data());
   if (!got.ok()) return got.status();
   backup->mark_ = absl::StrCat(*size, " ", Crc32c(head));
-  auto database = storage::BoltReader::Open(*std::move(again));
+  auto database = storage::OpenBolt(*std::move(again));
   if (!database.ok()) return database.status();
   backup->database_ = *std::move(database);
   // All files that Keelson writes have the same transaction. Verify and Load report any damage.

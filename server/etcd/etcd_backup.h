@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "storage/bolt/bolt_reader.h"
+#include "storage/bolt/bolt_file.h"
 #include "storage/fs/fs.h"
 #include "storage/mvcc/mvcc_store.h"
 
@@ -52,7 +52,7 @@ class EtcdBackup {
   EtcdBackup() = default;
 
   std::unique_ptr<storage::File> file_;
-  std::unique_ptr<storage::BoltReader> database_;
+  std::unique_ptr<BoltReader> database_;
   uint64_t file_bytes_ = 0;
   std::string mark_;
 };

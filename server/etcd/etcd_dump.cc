@@ -8,7 +8,7 @@
 #include "base/view.h"
 #include "proto/etcd/kv.pb.h"
 #include "server/etcd/etcd_keys.h"
-#include "storage/bolt/bolt_reader.h"
+#include "storage/bolt/bolt_file.h"
 
 namespace keelson::server {
 namespace {
@@ -17,7 +17,7 @@ using PrintLine = absl::FunctionRef<void(const std::string&)>;
 
 // Calls `visit` with the number of each version, its pair, and whether it is a deletion.
 template <typename Visit>
-absl::Status ForEachSavedVersion(const storage::BoltReader& file, Visit visit) {
+absl::Status ForEachSavedVersion(const BoltReader& file, Visit visit) {
   int64_t number = 0;
   return file.ForEach(etcd::kPairs, [&](std::string_view position, std::string_view bytes) {
     const auto at = etcd::ReadRevisionKey(position);
@@ -30,7 +30,7 @@ absl::Status ForEachSavedVersion(const storage::BoltReader& file, Visit visit) {
   });
 }
 
-absl::Status DumpPairs(const storage::BoltReader& file, PrintLine print) {
+absl::Status DumpPairs(const BoltReader& file, PrintLine print) {
   std::map<std::string, int64_t> newest;
   absl::Status status = ForEachSavedVersion(
       file, [&](int64_t number, const auto& pair, bool) { newest[pair.key()] = number; });
@@ -44,7 +44,7 @@ absl::Status DumpPairs(const storage::BoltReader& file, PrintLine print) {
   });
 }
 
-absl::Status DumpBucket(const storage::BoltReader& file, const char* bucket, const char* field,
+absl::Status DumpBucket(const BoltReader& file, const char* bucket, const char* field,
                         PrintLine print) {
   return file.ForEach(bucket, [&](std::string_view, std::string_view bytes) {
     print(JsonObject().Text(field, absl::Base64Escape(ToAbsl(bytes))).Done());
@@ -56,7 +56,7 @@ absl::Status DumpBucket(const storage::BoltReader& file, const char* bucket, con
 
 absl::Status DumpEtcdBackup(storage::FileSystem& fs, const std::string& path, PrintLine print) {
   auto opened = fs.Open(path, storage::OpenMode::kReadOnly);
-  const auto file = opened.ok() ? storage::BoltReader::Open(*std::move(opened)) : opened.status();
+  const auto file = opened.ok() ? storage::OpenBolt(*std::move(opened)) : opened.status();
   const auto enabled = file.ok() ? (*file)->Get(etcd::kAuth, etcd::kAuthEnabled) : file.status();
   if (!enabled.ok()) return enabled.status();
   print(JsonObject().Bool("auth", *enabled == "\1").Done());

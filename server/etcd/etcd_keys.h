@@ -6,21 +6,12 @@
 #include <string>
 #include <string_view>
 
+#include "proto/etcd/buckets.h"
 #include "storage/mvcc/types.h"
 
 namespace keelson::server::etcd {
 
-inline constexpr char kPairs[] = "key";
-inline constexpr char kLeases[] = "lease";
-inline constexpr char kMeta[] = "meta";
-inline constexpr char kAuth[] = "auth";
-inline constexpr char kUsers[] = "authUsers";
-inline constexpr char kRoles[] = "authRoles";
-
-inline constexpr char kFinishedCompaction[] = "finishedCompactRev";
-inline constexpr char kScheduledCompaction[] = "scheduledCompactRev";
-inline constexpr char kAuthEnabled[] = "authEnabled";
-inline constexpr char kAuthRevision[] = "authRevision";
+using namespace etcd_buckets;  // NOLINT(google-build-using-namespace): one list of names
 
 // Keelson's own buckets, which etcd ignores, and the keys of the first.
 inline constexpr char kExtras[] = "keelson";

@@ -16,7 +16,7 @@
 #include "proto/etcd/kv.pb.h"
 #include "server/etcd/etcd_backup.h"
 #include "server/etcd/etcd_keys.h"
-#include "storage/bolt/bolt_reader.h"
+#include "storage/bolt/bolt_file.h"
 #include "storage/mvcc/mvcc_store.h"
 
 namespace keelson::server {
@@ -24,7 +24,7 @@ namespace keelson::server {
 // Used once. All outlive it.
 class EtcdLoader {
  public:
-  EtcdLoader(const storage::BoltReader& database, storage::MvccStore& store,
+  EtcdLoader(const BoltReader& database, storage::MvccStore& store,
              const EtcdBackup::Progress& progress)
       : database_(database), store_(store), progress_(progress) {}
 
@@ -50,7 +50,7 @@ class EtcdLoader {
   absl::Status CommitIfLarge();
   absl::Status Commit();
 
-  const storage::BoltReader& database_;
+  const BoltReader& database_;
   storage::MvccStore& store_;
   const EtcdBackup::Progress& progress_;
   std::unique_ptr<storage::ApplyBatch> batch_;

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/bolt_format.h"
 #include "proto/etcd/lease.pb.h"
 #include "proto/keelson/access.pb.h"
 #include "server/access/record_names.h"
 #include "server/apply/applier.h"
-#include "storage/bolt/bolt_format.h"
 #include "storage/mvcc/meta_record.h"
 
 namespace keelson::server {
@@ -18,11 +18,11 @@ namespace {
 using storage::RecordKind;
 
 absl::Status CheckNameFits(const char* what, std::string_view name) {
-  if (name.size() <= storage::bolt::kMaxKeyBytes) return absl::OkStatus();
+  if (name.size() <= bolt::kMaxKeyBytes) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat("keelson: the name of a ", what, " has ", name.size(),
-                   " bytes, and etcd's file holds at most ", storage::bolt::kMaxKeyBytes,
-                   "; delete the ", what, ", or use `kvctl snapshot save`"));
+                   " bytes, and etcd's file holds at most ", bolt::kMaxKeyBytes, "; delete the ",
+                   what, ", or use `kvctl snapshot save`"));
 }
 
 }  // namespace

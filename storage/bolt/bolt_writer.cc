@@ -1,8 +1,8 @@
 #include "storage/bolt/bolt_writer.h"
 
+#include "base/bolt_format.h"
 #include "base/bytes.h"
 #include "base/check.h"
-#include "storage/bolt/bolt_format.h"
 
 namespace keelson::storage {
 namespace {

@@ -4,10 +4,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/bolt_format.h"
 #include "base/bytes.h"
 #include "gtest/gtest.h"
-#include "storage/bolt/bolt_format.h"
-#include "storage/bolt/bolt_reader.h"
+#include "storage/bolt/bolt_file.h"
 #include "storage/bolt/bolt_writer.h"
 #include "storage/fs/faulty_fs.h"
 
@@ -36,7 +36,7 @@ class BoltTest : public ::testing::Test {
 
   absl::StatusOr<Buckets> Read(const std::string& bytes) {
     EXPECT_EQ(WriteFileDurably(disk_, kPath, bytes), absl::OkStatus());
-    const auto reader = BoltReader::Open(*disk_.Open(kPath, OpenMode::kReadOnly));
+    const auto reader = OpenBolt(*disk_.Open(kPath, OpenMode::kReadOnly));
     if (!reader.ok()) return reader.status();
     const auto names = (*reader)->Buckets();
     if (!names.ok()) return names.status();
@@ -143,7 +143,7 @@ TEST_F(BoltTest, TreesOfAllSizesKeepTheInvariantsOfBbolt) {
 
 TEST_F(BoltTest, OneKeyIsFoundAndAMissingOneIsNone) {
   Write({{"meta", {{"a", "1"}, {"b", "2"}}}});
-  const auto reader = BoltReader::Open(*disk_.Open(kPath, OpenMode::kReadOnly));
+  const auto reader = OpenBolt(*disk_.Open(kPath, OpenMode::kReadOnly));
   ASSERT_TRUE(reader.ok()) << reader.status();
   EXPECT_EQ((*reader)->Get("meta", "b")->value(), "2");
   EXPECT_EQ(*(*reader)->Get("meta", "c"), std::nullopt);
@@ -157,7 +157,7 @@ TEST_F(BoltTest, ALookupReadsOnlyThePagesOnTheWayToItsKey) {
   std::string bytes = Write({{"many", pairs}});
   bytes[bytes.find("ZZZZ") / 4096 * 4096] ^= 1;  // the number of the last leaf
   ASSERT_TRUE(absl::IsDataLoss(Read(bytes).status()));
-  const auto reader = BoltReader::Open(*disk_.Open(kPath, OpenMode::kReadOnly)).value();
+  const auto reader = OpenBolt(*disk_.Open(kPath, OpenMode::kReadOnly)).value();
   EXPECT_EQ(reader->Get("many", "0").value(), std::nullopt);
   for (int i = 10'000; i < 12'900; ++i) {
     EXPECT_EQ(reader->Get("many", absl::StrCat(i)).value(), pairs[absl::StrCat(i)]);

@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <string>
 
+#include "base/bolt_format.h"
 #include "base/bytes.h"
-#include "storage/bolt/bolt_format.h"
-#include "storage/bolt/bolt_reader.h"
+#include "storage/bolt/bolt_file.h"
 #include "storage/fs/faulty_fs.h"
 
 namespace keelson::storage {
@@ -31,7 +31,7 @@ std::string FirstPage(uint64_t root, uint64_t pages) {
 void ReadAll(const std::string& bytes) {
   FaultyFileSystem disk([] { return 1; });
   if (!WriteFileDurably(disk, "/db", bytes).ok()) return;
-  const auto reader = BoltReader::Open(*disk.Open("/db", OpenMode::kReadOnly));
+  const auto reader = OpenBolt(*disk.Open("/db", OpenMode::kReadOnly));
   if (!reader.ok()) return;
   const auto names = (*reader)->Buckets();
   if (!names.ok()) return;

@@ -76,8 +76,7 @@ class EtcdFileTest : public ::testing::Test {
   std::string FileWith(const std::string& bucket, const std::string& key,
                        const std::string& value) {
     EXPECT_TRUE(storage::WriteFileDurably(disk_, "/file", *File()).ok());
-    const auto reader =
-        *storage::BoltReader::Open(*disk_.Open("/file", storage::OpenMode::kReadOnly));
+    const auto reader = *storage::OpenBolt(*disk_.Open("/file", storage::OpenMode::kReadOnly));
     const std::vector<std::string> names = *reader->Buckets();
     storage::BoltWriter writer;
     for (const std::string& name : names) {

@@ -1,26 +1,35 @@
-// Reads a file of bbolt, the database in which etcd keeps its state. README.md has the format.
+// Reads a file of bbolt, the database in which etcd keeps its state.
+// storage/bolt/README.md has the format.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "storage/fs/fs.h"
 
-namespace keelson::storage {
+namespace keelson {
 
 // One thread at a time; blocking. Reads one page of each level of a tree at a time. Every length,
 // position and page number of the file is checked: the error for a damaged file is DataLoss.
 class BoltReader {
  public:
+  struct File {
+    std::string name;  // for errors
+    uint64_t size = 0;
+    // Returns how many bytes it has read.
+    std::function<absl::StatusOr<size_t>(uint64_t offset, size_t size, char* into)> read;
+  };
+
   // InvalidArgument: the file is no database of bbolt.
-  static absl::StatusOr<std::unique_ptr<BoltReader>> Open(std::unique_ptr<File> file);
+  static absl::StatusOr<std::unique_ptr<BoltReader>> Open(File file);
 
   // The names of all buckets, ascending.
   absl::StatusOr<std::vector<std::string>> Buckets() const;
@@ -52,7 +61,7 @@ class BoltReader {
   };
   using ElementVisitor = absl::FunctionRef<absl::Status(const Element& element)>;
 
-  explicit BoltReader(std::unique_ptr<File> file) : file_(std::move(file)) {}
+  explicit BoltReader(File file) : file_(std::move(file)) {}
   absl::Status ReadMeta();
   // Whether the meta page at `offset` is whole; if so and if it is newer, it counts.
   absl::StatusOr<bool> TakeMeta(uint64_t offset);
@@ -66,11 +75,11 @@ class BoltReader {
   absl::StatusOr<Element> ElementAt(std::string_view page, size_t index) const;
   absl::Status Damaged(std::string_view what) const;
 
-  const std::unique_ptr<File> file_;
+  const File file_;
   uint64_t page_bytes_ = 0;
   uint64_t pages_ = 0;
   uint64_t transaction_ = 0;
   std::string root_;  // the bucket of all buckets
 };
 
-}  // namespace keelson::storage
+}  // namespace keelson

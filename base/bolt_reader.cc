@@ -1,14 +1,14 @@
-#include "storage/bolt/bolt_reader.h"
+#include "base/bolt_reader.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/bolt_format.h"
 #include "base/bytes.h"
 #include "base/view.h"
-#include "storage/bolt/bolt_format.h"
 
-namespace keelson::storage {
+namespace keelson {
 namespace {
 
 // REQUIRES: `bytes` reaches that far.
@@ -24,29 +24,27 @@ constexpr int kMostLevels = 64;
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<BoltReader>> BoltReader::Open(std::unique_ptr<File> file) {
+absl::StatusOr<std::unique_ptr<BoltReader>> BoltReader::Open(File file) {
   std::unique_ptr<BoltReader> reader(new BoltReader(std::move(file)));
   if (auto status = reader->ReadMeta(); !status.ok()) return status;
   return reader;
 }
 
 absl::Status BoltReader::Damaged(std::string_view what) const {
-  return absl::DataLossError(absl::StrCat(file_->path(), " is damaged: ", ToAbsl(what)));
+  return absl::DataLossError(absl::StrCat(file_.name, " is damaged: ", ToAbsl(what)));
 }
 
 absl::StatusOr<std::string> BoltReader::ReadBytes(uint64_t offset, uint64_t size) const {
   std::string bytes(size, '\0');
-  const auto got = file_->ReadAt(offset, size, bytes.data());
+  const auto got = file_.read(offset, size, bytes.data());
   if (!got.ok()) return got.status();
   if (*got != size) return Damaged("it is cut short");
   return bytes;
 }
 
 absl::StatusOr<bool> BoltReader::TakeMeta(uint64_t offset) {
-  const auto size = file_->Size();
-  if (!size.ok()) return size.status();
   constexpr uint64_t kNeeded = bolt::kPageHeadBytes + bolt::kMetaBytes + sizeof(uint64_t);
-  if (offset + kNeeded > *size) return false;
+  if (offset + kNeeded > file_.size) return false;
   const auto bytes = ReadBytes(offset + bolt::kPageHeadBytes, kNeeded - bolt::kPageHeadBytes);
   if (!bytes.ok()) return bytes.status();
   const std::string_view meta = *bytes;
@@ -76,11 +74,9 @@ absl::Status BoltReader::ReadMeta() {
     if (*second) break;
   }
   if (page_bytes_ == 0) {
-    return absl::InvalidArgumentError(absl::StrCat(file_->path(), " is not a bbolt database"));
+    return absl::InvalidArgumentError(absl::StrCat(file_.name, " is not a bbolt database"));
   }
-  const auto size = file_->Size();
-  if (!size.ok()) return size.status();
-  if (pages_ > *size / page_bytes_) return Damaged("it is cut short");
+  if (pages_ > file_.size / page_bytes_) return Damaged("it is cut short");
   return absl::OkStatus();
 }
 
@@ -204,4 +200,4 @@ absl::StatusOr<std::optional<std::string>> BoltReader::Get(std::string_view buck
   return value;
 }
 
-}  // namespace keelson::storage
+}  // namespace keelson

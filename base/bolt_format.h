@@ -1,4 +1,4 @@
-// The numbers of bbolt's file format. README.md shows the layout.
+// The numbers of bbolt's file format. storage/bolt/README.md shows the layout.
 #pragma once
 
 #include <cstddef>
@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace keelson::storage::bolt {
+namespace keelson::bolt {
 
 inline constexpr uint32_t kMagic = 0xED0CDAED;
 inline constexpr uint32_t kVersion = 2;
@@ -27,4 +27,4 @@ inline uint64_t Fnv1a(std::string_view bytes) {
   return hash;
 }
 
-}  // namespace keelson::storage::bolt
+}  // namespace keelson::bolt

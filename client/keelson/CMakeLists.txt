@@ -16,6 +16,7 @@ keelson_library(keelson_client_core
     maintenance.cc
     outcome.cc
     range_reader.cc
+    raw_calls.cc
     recovery.cc
     secrets.cc
     stm.cc

@@ -138,7 +138,8 @@ MemberHealth Maintenance::Health(const std::string& endpoint, const CallOptions&
     return health;
   }
   const internal::Instant started = core_->scheduler().Now();
-  // The key need not exist; a permission error is an answer of a working quorum.
+  // The key need not exist; a permission error is an answer of a working quorum, and so is a
+  // follower's refusal.
   const auto answer = internal::Await(core_, [&] {
     return internal::Ask<etcdserverpb::RangeResponse>(
         core_, "/etcdserverpb.KV/Range", internal::Effect::kReads,
@@ -146,7 +147,8 @@ MemberHealth Maintenance::Health(const std::string& endpoint, const CallOptions&
         [](const etcdserverpb::RangeResponse&) { return true; }, *address);
   });
   health.took = core_->scheduler().Now() - started;
-  health.healthy = answer.ok() || absl::IsPermissionDenied(answer.status());
+  health.healthy = answer.ok() || absl::IsPermissionDenied(answer.status()) ||
+                   internal::IsNotPrimary(answer.status());
   if (!health.healthy) health.error = std::string(answer.status().message());
   return health;
 }

@@ -294,6 +294,8 @@ absl::Status AccessTable::DeleteRole(const std::string& name, storage::ApplyBatc
 
 void AccessTable::TakeOver(bool enabled, uint64_t revision, const std::vector<authpb::User>& users,
                            const std::vector<authpb::Role>& roles, storage::ApplyBatch& batch) {
+  for (const auto& [name, user] : users_) batch.DeleteMeta(absl::StrCat(ToAbsl(kUserPrefix), name));
+  for (const auto& [name, role] : roles_) batch.DeleteMeta(absl::StrCat(ToAbsl(kRolePrefix), name));
   enabled_ = enabled;
   revision_ = enabled_at_ = std::max<uint64_t>(revision, 1);
   roles_.clear();

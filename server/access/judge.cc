@@ -277,6 +277,7 @@ absl::Status Judge::May(const v1::LogEntry& entry) const {
     case v1::LogEntry::kCompact:
     case v1::LogEntry::kAlarm:
     case v1::LogEntry::kAuthChange:
+    case v1::LogEntry::kFollow:
       return IsRoot();
     // Members alone write these; a login proves who somebody is, and znodes have their own ACLs.
     case v1::LogEntry::kZookeeper:

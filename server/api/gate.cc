@@ -26,6 +26,19 @@ bool ServedOutOfService(std::string_view method) {
           method != "/etcdserverpb.Maintenance/Snapshot");
 }
 
+// `kvctl follow` reads both sides in every mode, and knows what their state means.
+bool KnowsTheMode(const CallContext& context) { return context.Find("keelson-follow") == "true"; }
+
+bool ServedInMode(const FollowFacts& follow, std::string_view method) {
+  if (method == "/etcdserverpb.Maintenance/Snapshot") return follow.mode != FollowMode::kCopying;
+  // The time that a lease has left is known only to the primary.
+  if (method == "/etcdserverpb.Lease/LeaseTimeToLive") return false;
+  const bool concerns_keys =
+      method.starts_with("/etcdserverpb.KV/") || method.starts_with("/etcdserverpb.Watch/") ||
+      method.starts_with("/etcdserverpb.Lease/") || method.starts_with("/keelson.v1.History/");
+  return !concerns_keys || !follow.is_closed();
+}
+
 absl::Status CheckCallerHas(Node& node, const CallContext& context, Right right) {
   if (!node.access().enabled() || right == Right::kOpen) return absl::OkStatus();
   // Of these the handler tells what is wrong, in its own way.
@@ -53,8 +66,19 @@ absl::Status CheckCall(Node& node, const CallContext& context, Right right) {
     return errors::Corrupt();
   }
   if (node.OutOfService() && !ServedOutOfService(context.method)) return errors::Corrupt();
+  const FollowFacts& follow = node.facts().follow();
+  if (!follow.is_primary() && !ServedInMode(follow, context.method) && !KnowsTheMode(context)) {
+    return errors::NotPrimary();
+  }
   if (RequiresLeader(context) && !node.HasLeader()) return errors::NoLeader();
   return CheckCallerHas(node, context, right);
+}
+
+absl::Status CheckLinearizable(const Node& node, const CallContext& context,
+                               const absl::Status& readable) {
+  if (!readable.ok() || node.facts().follow().is_primary() || KnowsTheMode(context))
+    return readable;
+  return errors::NotPrimary();
 }
 
 bool IsLearner(const Node& node) { return node.configuration().IsLearner(node.identity().member); }

@@ -10,9 +10,15 @@ namespace keelson::server {
 class Node;
 
 // In this order: a learner serves few methods; the client's API version must be text; few calls
-// take a request id; a member out of service tells nothing of keys; a call that requires a leader
-// is not begun without one; the caller must have `right`, where authentication is on.
+// take a request id; a member out of service tells nothing of keys, nor does a closed cluster; a
+// call that requires a leader is not begun without one; the caller must have `right`, where
+// authentication is on.
 absl::Status CheckCall(Node& node, const CallContext& context, Right right);
+
+// Refuses a linearizable read, unless the cluster is the primary. Call it after Node::WhenReadable,
+// with the status that it has given.
+absl::Status CheckLinearizable(const Node& node, const CallContext& context,
+                               const absl::Status& readable);
 
 // Whether this member is a learner.
 bool IsLearner(const Node& node);

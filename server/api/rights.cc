@@ -76,6 +76,8 @@ constexpr Row kRows[] = {
     {"/keelson.v1.History/Revert", Right::kKeys},
     {"/keelson.v1.Upgrade/Status", Right::kUser},
     {"/keelson.v1.Upgrade/Finalize", Right::kRoot},
+    {"/keelson.v1.Follow/Status", Right::kRoot},
+    {"/keelson.v1.Follow/Write", Right::kRoot},
     {"/keelson.v1.Backup/ReadLog", Right::kRoot},
     {"/keelson.v1.Backup/HashState", Right::kRoot},
     {"/keelson.v1.Traffic/Measure", Right::kRoot},

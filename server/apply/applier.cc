@@ -14,6 +14,7 @@
 #include "server/apply/delete_matching.h"
 #include "server/apply/entry_judge.h"
 #include "server/apply/errors.h"
+#include "server/apply/follow.h"
 #include "server/apply/mutants.h"
 #include "server/apply/plain_puts.h"
 #include "server/apply/request_errors.h"
@@ -136,7 +137,9 @@ absl::Status Applier::CheckRights(const LogEntry& entry, storage::ApplyBatch& ba
 }
 
 ApplyResult Applier::Apply(const LogEntry& entry, bool want_response, storage::ApplyBatch& batch) {
-  if (const absl::Status refusal = CheckRights(entry, batch); !refusal.ok()) {
+  absl::Status refusal = CheckPrimary(entry, *facts_);
+  if (refusal.ok()) refusal = CheckRights(entry, batch);
+  if (!refusal.ok()) {
     if (absl::IsDataLoss(refusal)) return Fatal(refusal);
     ApplyResult result;
     result.status = refusal;
@@ -303,6 +306,8 @@ absl::Status Applier::Run(const LogEntry& entry, bool want_response, storage::Ap
     case LogEntry::kZookeeper:
     case LogEntry::kV2Write:
       return RunOtherProtocol(entry, want_response, batch, result);
+    case LogEntry::kFollow:
+      return Follow(entry, batch, result);
     case LogEntry::REQUEST_NOT_SET:
       break;
   }
@@ -345,6 +350,15 @@ absl::Status Applier::RunOtherProtocol(const LogEntry& entry, bool want_response
   may_have_tree_ = true;
   return zookeeper::ApplyEntry(entry.zookeeper(), entry.time_ms(), {grant, revoke}, batch,
                                want_response ? Respond<v1::ZooKeeperResult>(result) : nullptr);
+}
+
+absl::Status Applier::Follow(const LogEntry& entry, storage::ApplyBatch& batch,
+                             ApplyResult* result) {
+  // The copied keys may contain ZooKeeper's tree.
+  if (entry.follow().has_transition()) may_have_tree_ = zookeeper::HasTree(batch).value_or(true);
+  return ApplyFollow(entry.follow(), entry.time_ms(),
+                     {*facts_, *access_, *requests_, leases_, batch},
+                     Respond<v1::FollowResult>(result));
 }
 
 absl::Status Applier::ChangeAccess(const LogEntry& entry, storage::ApplyBatch& batch,

@@ -108,6 +108,7 @@ class Applier {
   absl::Status Compact(int64_t revision, storage::ApplyBatch& batch);
   absl::Status RunOtherProtocol(const v1::LogEntry& entry, bool want_response,
                                 storage::ApplyBatch& batch, ApplyResult* result);
+  absl::Status Follow(const v1::LogEntry& entry, storage::ApplyBatch& batch, ApplyResult* result);
   void ChangeAlarm(const v1::LogEntry& entry, storage::ApplyBatch& batch, ApplyResult* result);
 
   ClusterFacts* facts_;

@@ -17,7 +17,7 @@ std::string EncodeAuthor(AuthorKind kind, std::string_view name) {
 }  // namespace
 
 std::string AuthorOf(const v1::LogEntry& entry, const ClusterFacts& facts) {
-  if (!entry.has_caller()) return {};
+  if (!entry.has_caller() || entry.has_follow()) return {};
   if (entry.has_lease_expire()) return EncodeAuthor(AuthorKind::kLeaseExpiry, "");
   if (entry.has_zookeeper() && !entry.zookeeper().has_reap()) {
     const v1::ZooKeeperId* const id = zookeeper::FirstProvenId(entry.zookeeper().writes().id());

@@ -6,6 +6,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/check.h"
+#include "base/try.h"
 #include "base/view.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/keelson/entry.pb.h"
@@ -19,8 +21,23 @@ namespace {
 constexpr std::string_view kAlarms = "alarms";            // an AlarmResponse
 constexpr std::string_view kMemberPrefix = "member/";     // + decimal id: a MemberAttributes
 constexpr std::string_view kVersion = "cluster_version";  // decimal
+constexpr std::string_view kFollow = "follow";            // a FollowRecord
+
+FollowFacts FollowFactsOf(const v1::FollowRecord& record) {
+  return {.mode = static_cast<FollowMode>(record.mode()),
+          .beats = record.beats(),
+          .reached_beat = record.last_beat().reached(),
+          .reached_ms = record.last_beat().reached_ms(),
+          .encoded = record.SerializeAsString()};
+}
 
 }  // namespace
+
+v1::FollowRecord FollowFacts::record() const {
+  v1::FollowRecord record;
+  KEELSON_CHECK(record.ParseFromString(encoded), "the facts hold an encoded record");
+  return record;
+}
 
 MemberFacts FactsOf(const v1::MemberAttributes& said) {
   return {said.name(),
@@ -46,6 +63,10 @@ absl::Status ClusterFacts::Load(const storage::MvccStore& store) {
   if (version->has_value() && !absl::SimpleAtoi(**version, &version_)) {
     return storage::UnreadableMeta(kVersion);
   }
+  KEELSON_TRY_VALUE(follow, store.GetMeta(kFollow));
+  v1::FollowRecord record;
+  if (!record.ParseFromString(follow.value_or(""))) return storage::UnreadableMeta(kFollow);
+  follow_ = FollowFactsOf(record);
   absl::Status result;
   const auto visit = [&](std::string_view name, std::string_view value) {
     v1::MemberAttributes said;
@@ -95,11 +116,17 @@ void ClusterFacts::SetVersion(uint32_t version, storage::ApplyBatch& batch) {
   batch.PutMeta(kVersion, absl::StrCat(version));
 }
 
+void ClusterFacts::SetFollow(const v1::FollowRecord& record, storage::ApplyBatch& batch) {
+  follow_ = FollowFactsOf(record);
+  batch.PutMeta(kFollow, follow_.encoded);
+}
+
 void ClusterFacts::ForgetMembers(storage::ApplyBatch& batch) {
   for (const auto& [member, facts] : members_) {
     batch.DeleteMeta(absl::StrCat(ToAbsl(kMemberPrefix), member));
   }
   batch.DeleteMeta(kAlarms);
+  if (!std::exchange(follow_, {}).encoded.empty()) batch.DeleteMeta(kFollow);
   members_.clear();
   alarms_.clear();
 }

@@ -1,4 +1,5 @@
-// Small facts that all members share: alarms, what members say of themselves, the cluster version.
+// Small facts that all members share: alarms, what members say of themselves, the cluster version,
+// and whether the cluster follows another one.
 //
 // They live in the store's meta records; this class is their copy in memory. It changes only by
 // applying entries and by loading a store, so it is equal on all members at the same applied index.
@@ -16,8 +17,9 @@
 #include "server/apply/entry_version.h"
 
 namespace keelson::v1 {
+class FollowRecord;
 class MemberAttributes;
-}
+}  // namespace keelson::v1
 namespace keelson::storage {
 class ApplyBatch;
 class MvccStore;
@@ -37,6 +39,25 @@ struct MemberFacts {
 
 MemberFacts FactsOf(const v1::MemberAttributes& said);
 
+// The numbers of keelson.v1.FollowMode.
+enum class FollowMode : int { kPrimary, kCopying, kFollowing, kSwitching, kFenced, kForcing };
+
+// A keelson.v1.FollowRecord, with the fields that members read.
+struct FollowFacts {
+  FollowMode mode = FollowMode::kPrimary;
+  uint64_t beats = 0;
+  uint64_t reached_beat = 0;
+  int64_t reached_ms = 0;
+  std::string encoded = {};
+
+  bool is_primary() const { return mode == FollowMode::kPrimary; }
+  // Clients get no keys at all.
+  bool is_closed() const {
+    return !is_primary() && mode != FollowMode::kFollowing && mode != FollowMode::kSwitching;
+  }
+  v1::FollowRecord record() const;
+};
+
 class ClusterFacts {
  public:
   using Alarm = std::pair<uint64_t, AlarmKind>;  // member, kind
@@ -50,8 +71,9 @@ class ClusterFacts {
   void SetMember(uint64_t member, MemberFacts facts, storage::ApplyBatch& batch);
   // Only rises; a lower one changes nothing.
   void SetVersion(uint32_t version, storage::ApplyBatch& batch);
+  void SetFollow(const v1::FollowRecord& record, storage::ApplyBatch& batch);
 
-  // Forgets the members and their alarms: the store goes to another cluster.
+  // Forgets the members, their alarms and whom they followed: the store goes to another cluster.
   void ForgetMembers(storage::ApplyBatch& batch);
 
   bool HasAlarm(AlarmKind kind) const;
@@ -67,6 +89,7 @@ class ClusterFacts {
   const MemberFacts* FindMember(uint64_t member) const;
   // The newest log entries that all members read; 0: the first leader has not said yet.
   uint32_t version() const { return version_; }
+  const FollowFacts& follow() const { return follow_; }
 
  private:
   void SaveAlarms(storage::ApplyBatch& batch) const;
@@ -74,6 +97,7 @@ class ClusterFacts {
   std::set<Alarm> alarms_;
   std::map<uint64_t, MemberFacts> members_;
   uint32_t version_ = 0;
+  FollowFacts follow_;
 };
 
 }  // namespace keelson::server

@@ -13,11 +13,12 @@ namespace keelson::server {
 // 6: ZooKeeperEntry, V2Write, and a delete by a pattern.
 // 7: the first version that an existing cluster reaches only by `kvctl upgrade --finalize`.
 // 8: several puts in one entry. The store keeps large values apart.
+// 9: FollowEntry.
 //
 // A new kind, or a new meaning of a field, gets the next number, and is proposed, or means it, only
 // once the cluster's version (ClusterFacts::version) has reached it: then every member reads it.
 inline constexpr uint32_t kFirstEntryVersion = 1;
-inline constexpr uint32_t kEntryVersion = 8;
+inline constexpr uint32_t kEntryVersion = 9;
 inline constexpr uint32_t kLastAutomaticVersion = 6;
 inline constexpr uint32_t kOneMemberCorruptVersion = 2;
 inline constexpr uint32_t kLeaseCheckpointVersion = 2;
@@ -28,5 +29,6 @@ inline constexpr uint32_t kHistoryVersion = 5;
 inline constexpr uint32_t kProtocolsVersion = 6;
 inline constexpr uint32_t kLargeValuesVersion = 8;
 inline constexpr uint32_t kPutGroupsVersion = 8;
+inline constexpr uint32_t kFollowVersion = 9;
 
 }  // namespace keelson::server

@@ -136,6 +136,12 @@ inline absl::Status AsUnknown(const absl::Status& error) {
   return absl::UnknownError(error.message());
 }
 
+// The cluster is not the primary. The request had no effect.
+inline absl::Status NotPrimary() {
+  return absl::UnavailableError(
+      "keelson: this cluster is not the primary; it follows another one, or is fenced");
+}
+
 // DataLoss.
 inline absl::Status Corrupt() { return absl::DataLossError("etcdserver: corrupt cluster"); }
 

@@ -38,6 +38,15 @@ absl::Status LeaseBook::Grant(int64_t id, int64_t ttl, storage::ApplyBatch& batc
   return absl::OkStatus();
 }
 
+absl::Status LeaseBook::Set(int64_t id, int64_t ttl, storage::ApplyBatch& batch) {
+  KEELSON_TRY_VALUE(known, batch.GetLease(id));
+  if (known == absl::StrCat(ttl)) return absl::OkStatus();
+  if (known) changes_.push_back({id, 0});
+  batch.PutLease(id, absl::StrCat(ttl));
+  changes_.push_back({id, ttl});
+  return absl::OkStatus();
+}
+
 absl::Status LeaseBook::Revoke(int64_t id, storage::ApplyBatch& batch) {
   const auto known = batch.GetLease(id);
   if (!known.ok()) return known.status();

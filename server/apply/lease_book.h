@@ -39,6 +39,8 @@ class LeaseBook {
 
   absl::Status Grant(int64_t id, int64_t ttl, storage::ApplyBatch& batch);
   absl::Status Revoke(int64_t id, storage::ApplyBatch& batch);
+  // Grants the lease, or gives an existing one this TTL, all of it.
+  absl::Status Set(int64_t id, int64_t ttl, storage::ApplyBatch& batch);
   absl::Status Checkpoint(const v1::LeaseCheckpoint& checkpoint, storage::ApplyBatch& batch);
   // Makes a revision for each lease, and lifts the batch's limit of work before the first one.
   absl::Status Expire(const v1::LeaseExpire& expire, storage::ApplyBatch& batch);

@@ -105,6 +105,7 @@ std::string_view LikelyKey(std::string_view entry) {
 std::optional<int64_t> LikelyEndedLease(std::string_view entry) {
   for (WireField field; TakeField(&entry, &field);) {
     if (field.number == v1::LogEntry::kZookeeperFieldNumber) return ClosedSession(field.bytes);
+    if (field.number == v1::LogEntry::kFollowFieldNumber) return kEveryLease;
     if (field.number != v1::LogEntry::kLeaseRevokeFieldNumber) continue;
     // These bytes come from a client, and may have any form that protobuf accepts.
     etcdserverpb::LeaseRevokeRequest revoke;

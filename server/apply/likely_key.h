@@ -19,4 +19,7 @@ void ForEachLikelyKey(std::string_view entry, absl::FunctionRef<void(std::string
 // Returns the lease that the entry revokes, or the session that it closes, if it succeeds.
 std::optional<int64_t> LikelyEndedLease(std::string_view entry);
 
+// No lease has this id. It stands for an entry that may fence the cluster.
+inline constexpr int64_t kEveryLease = 0;
+
 }  // namespace keelson::server

@@ -41,4 +41,18 @@ inline constexpr bool kMutantAnswerCutShort = true;
 KEELSON_DEFINE_MUTANT(kMutantAnswerCutShort, "ANSWER_CUT_SHORT");
 #endif
 
+// A fenced cluster still applies the writes that were on their way.
+#ifdef KEELSON_MUTANT_FENCE_ADMITS_WRITES
+inline constexpr bool kMutantFenceAdmitsWrites = true;
+#else
+KEELSON_DEFINE_MUTANT(kMutantFenceAdmitsWrites, "FENCE_ADMITS_WRITES");
+#endif
+
+// A fenced cluster still renews leases.
+#ifdef KEELSON_MUTANT_FENCE_RENEWS_LEASES
+inline constexpr bool kMutantFenceRenewsLeases = true;
+#else
+KEELSON_DEFINE_MUTANT(kMutantFenceRenewsLeases, "FENCE_RENEWS_LEASES");
+#endif
+
 }  // namespace keelson::server

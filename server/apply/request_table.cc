@@ -1,10 +1,12 @@
 #include "server/apply/request_table.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "base/view.h"
 #include "proto/keelson/entry.pb.h"
 #include "proto/keelson/request.pb.h"
@@ -91,13 +93,33 @@ absl::Status RequestTable::Remember(const v1::RequestId& id, v1::RequestRecord r
   while (status.ok() && (kept() > limits_.requests || bytes_ > limits_.bytes)) {
     status = DropOldest(batch);
   }
+  SaveClock(batch);
+  batch.EndRequest();
+  return status;
+}
+
+void RequestTable::SaveClock(storage::ApplyBatch& batch) const {
   v1::RequestClock clock;
   clock.set_newest(newest_);
   clock.set_dropped(dropped_);
   clock.set_bytes(bytes_);
   batch.PutMeta(kClock, clock.SerializeAsString());
-  batch.EndRequest();
-  return status;
+}
+
+absl::Status RequestTable::Drop(uint64_t count, storage::ApplyBatch& batch) {
+  if (kept() == 0) return absl::OkStatus();
+  for (; count > 0 && kept() > 0; --count) KEELSON_TRY(DropOldest(batch));
+  SaveClock(batch);
+  return absl::OkStatus();
+}
+
+absl::Status RequestTable::SkipPast(uint64_t other, storage::ApplyBatch& batch) {
+  // `other` may be outdated. No cluster applies that many named writes in a day.
+  constexpr uint64_t kMargin = uint64_t{1} << 36;
+  KEELSON_TRY(Drop(kept(), batch));
+  newest_ = dropped_ = std::max(newest_, other) + kMargin;
+  SaveClock(batch);
+  return absl::OkStatus();
 }
 
 absl::Status RequestTable::DropOldest(storage::ApplyBatch& batch) {

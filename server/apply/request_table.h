@@ -63,6 +63,12 @@ class RequestTable {
   static absl::StatusOr<std::optional<std::string>> Recorded(const RequestId& id, uint64_t newest,
                                                              const storage::MvccStore& store);
 
+  // Drops up to `count` of the oldest records. REQUIRES: an open request.
+  absl::Status Drop(uint64_t count, storage::ApplyBatch& batch);
+  // Drops all records, and goes on far above its own position and `other`. A write that was named
+  // for another cluster is then too old, and never applied a second time. REQUIRES: the same.
+  absl::Status SkipPast(uint64_t other, storage::ApplyBatch& batch);
+
   const RequestLimits& limits() const { return limits_; }
   // How many named writes were applied: the position for ids made from now on.
   uint64_t newest() const { return newest_; }
@@ -71,6 +77,7 @@ class RequestTable {
 
  private:
   absl::Status DropOldest(storage::ApplyBatch& batch);
+  void SaveClock(storage::ApplyBatch& batch) const;
 
   RequestLimits limits_;
   uint64_t newest_ = 0;

@@ -107,6 +107,8 @@ constexpr AuditRow kRows[] = {
      {Name{1, "prefix"}, Name{2, "revision", Form::kNumber}, Name{3, "dry_run", Form::kNumber}}},
     {"/keelson.v1.Upgrade/Status", Kind::kRead},
     {"/keelson.v1.Upgrade/Finalize", Kind::kChange},
+    {"/keelson.v1.Follow/Status", Kind::kRead},
+    {"/keelson.v1.Follow/Write", Kind::kChange, {Name{1, "mode", Form::kNumber, 2}}},
     {"/keelson.v1.Backup/ReadLog", Kind::kRead},
     {"/keelson.v1.Backup/HashState", Kind::kRead},
     {"/keelson.v1.Traffic/Measure", Kind::kRead},

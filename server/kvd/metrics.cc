@@ -92,6 +92,16 @@ void ServerMetrics(const Node& node, MetricsPage* page) {
   }
 }
 
+void FollowMetrics(Node& node, MetricsPage* page) {
+  const FollowFacts& follow = node.facts().follow();
+  page->Gauge("keelson_follow_mode", static_cast<int>(follow.mode));
+  const bool has_source =
+      follow.mode == FollowMode::kCopying || (!follow.is_primary() && !follow.is_closed());
+  const int64_t lag_ms =
+      has_source ? std::max<int64_t>(node.ClusterTimeMs() - follow.reached_ms, 0) : 0;
+  page->Gauge("keelson_follow_lag_seconds", static_cast<double>(lag_ms) / 1000);
+}
+
 void RepairMetrics(const RepairStatus& repair, MetricsPage* page) {
   page->Gauge("keelson_store_damaged", repair.store_damaged ? 1 : 0);
   page->Gauge("keelson_store_repairs_exhausted", repair.stays_out ? 1 : 0);
@@ -369,6 +379,7 @@ std::string MetricsText(const MetricsSources& sources) {
   MetricsPage page;
   ServerMetrics(sources.node, &page);
   RepairMetrics(sources.node.repair_status(), &page);
+  FollowMetrics(sources.node, &page);
   FeatureMetrics(&page);
   HealthMetrics(sources.health, &page);
   ConnectionMetrics(sources.front_end, &page);

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "proto/keelson/follow.pb.h"
 #include "server/apply/errors.h"
 #include "server/node/log_caller.h"
 #include "server/watch/key_filter.h"
@@ -67,8 +68,23 @@ void ApplyLoop::OnFactsChanged() {
   if (context_.peers.network() != nullptr)
     context_.peers.network()->SetRequiredEntryVersion(version);
   parts_.health.LeaveServiceIfCorrupt();
+  FollowTransition();
   // Without waiting for a tick, so that the first writes of a new cluster have times.
   if (parts_.core.IsLeader()) parts_.own_entries.RaiseVersion();
+}
+
+// One slice or snapshot can hold several transitions, so the mode alone does not show them all.
+void ApplyLoop::FollowTransition() {
+  const FollowFacts& follow = parts_.machine->facts().follow();
+  const v1::FollowRecord record = follow.record();
+  if (std::exchange(follow_epoch_, record.epoch()) == record.epoch()) return;
+  context_.logger->Info(kNodeCaller, "the mode of the cluster is set",
+                        {{"mode", v1::FollowMode_Name(record.mode())},
+                         {"revision", parts_.machine->store().revision()}});
+  if (follow.is_primary()) return parts_.leases.RestartLeaseTime();
+  if (!follow.is_closed()) return;
+  parts_.watches.EndAll(errors::NotPrimary());
+  parts_.observers.OnDiscontinuity();
 }
 
 void ApplyLoop::TellReadyIfDue() {
@@ -248,7 +264,8 @@ void ApplyLoop::Announce(AppliedSlice& slice) {
   parts_.leases.OnApplied(slice.lease_changes);
   parts_.leases.OnAppliedUpTo(slice.last);
   parts_.leadership.PromoteLeasesIfDue(slice);
-  if (slice.spilled || slice.changes.size() >= context_.options.thresholds.many_changes) {
+  if (slice.spilled || slice.may_skip_revisions ||
+      slice.changes.size() >= context_.options.thresholds.many_changes) {
     // Watchers read them from the history, in slices.
     parts_.watches.ResetStore(slice.revision, parts_.machine->store().compact_revision());
   } else if (!slice.changes.empty()) {
@@ -257,6 +274,8 @@ void ApplyLoop::Announce(AppliedSlice& slice) {
   if (slice.compacted) {
     parts_.watches.OnCompacted(*slice.compacted);
     parts_.keeper.AfterCompaction();
+  }
+  if (slice.compacted && !slice.may_skip_revisions) {
     context_.logger->Info(kNodeCaller, "finished scheduled compaction",
                           {{"compact-revision", *slice.compacted}});
   }

@@ -80,6 +80,7 @@ class ApplyLoop {
   struct Delivery;
 
   void Fetch(const std::vector<raft::Entry>& entries);
+  void FollowTransition();
   void StartLarge();
   void AfterLarge(Instant begin);
   void ShowLarge(Instant begin);
@@ -101,6 +102,7 @@ class ApplyLoop {
   raft::Index awaited_;  // the end of the log at `awaited_since_`
   Instant awaited_since_;
   bool told_ready_ = false;
+  uint64_t follow_epoch_ = 0;  // of the last transition that this member has acted on
   Lifetime lifetime_;
 };
 

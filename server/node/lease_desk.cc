@@ -4,6 +4,7 @@
 
 #include "server/apply/errors.h"
 #include "server/apply/likely_key.h"
+#include "server/apply/mutants.h"
 #include "server/node/timeouts.h"
 
 namespace keelson::server {
@@ -21,6 +22,11 @@ void LeaseDesk::Ask(LeaseQuestion::Kind kind, int64_t lease, Done done, Hurry hu
   asked.done = std::move(done);
   asked.since = environment_.now();
   if (hurry == Hurry::kNow) Try(&asked);
+}
+
+bool LeaseDesk::RefusesRenewal(const LeaseQuestion& question) const {
+  return question.kind == LeaseQuestion::Kind::kKeepAlive && !environment_.is_cluster_primary() &&
+         !kMutantFenceRenewsLeases;
 }
 
 void LeaseDesk::Try(Asked* asked) {
@@ -47,10 +53,11 @@ void LeaseDesk::AnswerAsLeader(const LeaseQuestion& question,
   // Another member may have acknowledged a grant or an end that is not applied here yet. No other
   // entry changes the answer, so a renewal need not wait for a large one.
   const bool is_settled = question.kind == LeaseQuestion::Kind::kKeepAlive && table_->primary() &&
-                          table_->Contains(question.lease) && !ending_.contains(question.lease);
+                          table_->Contains(question.lease) && !ending_.contains(question.lease) &&
+                          !ending_.contains(kEveryLease);
   const auto& when_ready = is_settled ? environment_.when_leading : environment_.when_readable;
   when_ready([this, question, refused, reply = std::move(reply)](const absl::Status& status) {
-    if (!status.ok() || !table_->primary()) return reply(refused);
+    if (!status.ok() || !table_->primary() || RefusesRenewal(question)) return reply(refused);
     if (question.kind == LeaseQuestion::Kind::kKeepAlive) return RenewAsLeader(question, reply);
     LeaseAnswer answer;
     answer.sequence = question.sequence;
@@ -172,7 +179,7 @@ void LeaseDesk::OnApplied(const std::vector<LeaseChange>& changes) {
 void LeaseDesk::Tick(bool quorum_contact) {
   const Instant now = environment_.now();
   if (quorum_contact) table_->QuorumContact(now);
-  if (table_->primary()) {
+  if (table_->primary() && environment_.is_cluster_primary()) {
     for (int entry = 0; entry < kExpiryEntriesPerTick; ++entry) {
       const std::vector<int64_t> ids = table_->Expired(now, environment_.leases_per_entry);
       if (ids.empty()) break;
@@ -185,7 +192,9 @@ void LeaseDesk::Tick(bool quorum_contact) {
   }
   // Asking twice does no harm, so a question without an answer is sent again, too.
   asked_.ForEach([&](uint64_t sequence, Asked& asked) {
-    if (now - asked.since > kGiveUp + ElectionSlack(election_timeout_)) {
+    if (RefusesRenewal(asked.question)) {
+      Finish(sequence, errors::NotPrimary(), {});
+    } else if (now - asked.since > kGiveUp + ElectionSlack(election_timeout_)) {
       Finish(sequence, environment_.leader().IsNone() ? errors::NoLeader() : errors::TimedOut(),
              {});
     } else if (!asked.sent || now - asked.since > election_timeout_) {
@@ -195,6 +204,13 @@ void LeaseDesk::Tick(bool quorum_contact) {
 }
 
 void LeaseDesk::OnPromoted() { table_->Promote(environment_.now(), election_timeout_); }
+
+void LeaseDesk::RestartLeaseTime() {
+  if (!table_->primary()) return;
+  table_->Demote();
+  while (!clearing_.empty()) RenewAgain(clearing_.begin()->first);
+  OnPromoted();
+}
 
 void LeaseDesk::OnDemoted() {
   table_->Demote();

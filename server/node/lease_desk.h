@@ -40,6 +40,8 @@ class LeaseDesk {
     uint64_t boot_id = 0;
     std::function<Instant()> now;
     std::function<bool()> is_leader;
+    // While this is false, no lease is renewed, and none ends.
+    std::function<bool()> is_cluster_primary = [] { return true; };
     std::function<raft::NodeId()> leader;
     // Calls back once leadership was proven after now and all acknowledged writes are applied.
     std::function<void(std::function<void(absl::Status)>)> when_readable;
@@ -85,6 +87,8 @@ class LeaseDesk {
   // This member leads, and has applied the first entry of its term / leads no more.
   void OnPromoted();
   void OnDemoted();
+  // The cluster has become the primary, so each lease gets its time as from a new leader.
+  void RestartLeaseTime();
   void OnNoLeaderFor3Timeouts();
 
   void FailAll(const absl::Status& status);
@@ -99,6 +103,7 @@ class LeaseDesk {
 
   void Ask(LeaseQuestion::Kind kind, int64_t lease, Done done, Hurry hurry);
   void Try(Asked* asked);
+  bool RefusesRenewal(const LeaseQuestion& question) const;
   void AnswerAsLeader(const LeaseQuestion& question, std::function<void(LeaseAnswer)> reply);
   void ClearCheckpoint(const LeaseQuestion& question, std::function<void(LeaseAnswer)> reply);
   void RenewAgain(int64_t lease);

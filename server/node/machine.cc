@@ -152,6 +152,7 @@ absl::StatusOr<bool> Machine::ApplyEntry(const raft::Entry& entry, storage::Appl
   if (batch.compact_revision() != compacted_before) slice->compacted = batch.compact_revision();
   slice->facts_changed = slice->facts_changed || decoded.has_alarm() ||
                          decoded.has_member_attributes() || decoded.has_cluster_version();
+  if (decoded.has_follow()) NoteFollow(decoded.follow(), slice);
   if (decoded.has_auth_change() || decoded.has_login()) {
     NoteAccess(decoded, entry.index, &result, slice);
   }
@@ -159,6 +160,13 @@ absl::StatusOr<bool> Machine::ApplyEntry(const raft::Entry& entry, storage::Appl
     slice->answers.push_back({decoded.id().sequence(), entry.index, std::move(result)});
   }
   return true;
+}
+
+void Machine::NoteFollow(const v1::FollowEntry& entry, AppliedSlice* slice) const {
+  slice->facts_changed = slice->facts_changed || entry.has_transition();
+  slice->access_changed = slice->access_changed || entry.has_users();
+  slice->may_skip_revisions = slice->may_skip_revisions || entry.has_transition() ||
+                              facts_.follow().mode == FollowMode::kCopying;
 }
 
 void Machine::NoteAccess(const v1::LogEntry& entry, raft::Index index, ApplyResult* result,

@@ -38,6 +38,10 @@
 #include "storage/mvcc/types.h"
 #include "storage/snapshot/install.h"
 
+namespace keelson::v1 {
+class FollowEntry;
+}
+
 namespace keelson::server {
 
 // Who proposed an entry: a member and its boot.
@@ -66,6 +70,7 @@ struct AppliedSlice {
   bool access_changed = false;       // users, roles, whether they count
   std::vector<CallerDesk::Login> logins;
   bool configuration_applied = false;
+  bool may_skip_revisions = false;
   size_t requests = 0;      // An entry can have several.
   uint64_t cold_reads = 0;  // See storage::CommitResult.
   Duration commit_took{};   // of the write to the store
@@ -138,6 +143,7 @@ class Machine {
   // False: the entry is too large for the batch's limit of work, and nothing has happened.
   absl::StatusOr<bool> ApplyEntry(const raft::Entry& entry, storage::ApplyBatch& batch,
                                   AppliedSlice* slice, std::optional<std::string>* configuration);
+  void NoteFollow(const v1::FollowEntry& entry, AppliedSlice* slice) const;
   static void NoteAccess(const v1::LogEntry& entry, raft::Index index, ApplyResult* result,
                          AppliedSlice* slice);
 

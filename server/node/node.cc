@@ -113,9 +113,7 @@ uint64_t Node::request_position() const { return impl_->machine->request_positio
 void Node::WhenReadable(Reads::Done done) {
   impl_->reads->Add(std::move(done), impl_->context.loop->Now());
 }
-std::optional<uint64_t> Node::FreshnessAnchor() {
-  return impl_->freshness->Anchor(impl_->machine->applied());
-}
+std::optional<uint64_t> Node::FreshnessAnchor() { return impl_->FreshnessAnchor(); }
 std::optional<uint64_t> Node::QuorumHeard() const { return impl_->freshness->QuorumHeard(); }
 uint64_t Node::WhenRevision(int64_t revision, RevisionWaits::Done done) {
   return impl_->revision_waits.Add(kMutantMinRevisionPassed ? 0 : revision, std::move(done));

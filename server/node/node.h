@@ -180,7 +180,7 @@ class Node {
   void WhenReadable(Reads::Done done);
 
   // A moment of Loop::BootNanos before which every write that was acknowledged to any client is in
-  // View(); nullopt while that is unknown. See Freshness.
+  // View(); nullopt while that is unknown. See Freshness, and FollowAge.
   std::optional<uint64_t> FreshnessAnchor();
 
   // The last such moment at which a quorum is known to have had a leader that this member hears, or

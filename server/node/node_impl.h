@@ -10,6 +10,7 @@
 #include "server/node/checkpoint_maker.h"
 #include "server/node/early_reads.h"
 #include "server/node/file_verifier.h"
+#include "server/node/follow_age.h"
 #include "server/node/leadership.h"
 #include "server/node/learner_promoter.h"
 #include "server/node/log_tie_keeper.h"
@@ -32,6 +33,9 @@ class Node::Impl {
   void Start(PeerNetwork* peer_network);
   void Stop(const absl::Status& status);
   void EndTurn();
+  std::optional<uint64_t> FreshnessAnchor() {
+    return follow_age.Anchor(freshness->Anchor(machine->applied()), machine->facts().follow());
+  }
 
   NodeContext context;
   const Events events;
@@ -49,6 +53,7 @@ class Node::Impl {
   std::unique_ptr<Proposals> proposals;
   std::unique_ptr<Reads> reads;
   std::optional<Freshness> freshness;  // set by Open
+  FollowAge follow_age;
   RevisionWaits revision_waits;
   std::unique_ptr<LeaderMoves> leader_moves;
   std::unique_ptr<LeaseTable> lease_table;

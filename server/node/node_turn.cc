@@ -121,6 +121,7 @@ void Node::Impl::Tick() {
   if (context.stopped) return;
   if (machine->facts().version() >= kForwardTermVersion) forward_probe->Tick();
   TickLeases(now);
+  if (!machine->facts().follow().is_primary()) (void)FreshnessAnchor();  // It takes a sample.
   membership->Tick(leadership->leaderless_since());
   snapshot_sender->Tick();
   snapshot_receiver->Tick(now);
@@ -147,9 +148,11 @@ void Node::Impl::Tick() {
 }
 
 // A ZooKeeper client that reconnects needs a write to keep its session, so lease time stops while
-// writes wait. It also stops while this leader sends its clients away.
+// writes wait. It also stops while this leader sends its clients away, and while the cluster is
+// not the primary.
 void Node::Impl::TickLeases(Instant now) {
-  const bool is_paused = applier->WritesWaitLong(now) || leadership->stall_cause();
+  const bool is_paused = applier->WritesWaitLong(now) || leadership->stall_cause() ||
+                         !machine->facts().follow().is_primary();
   const bool has_quorum = core->IsLeader() && core->HasQuorumContact();
   if (has_quorum && is_paused) lease_table->SkipTime(now);
   leases->Tick(has_quorum);

@@ -102,6 +102,7 @@ LeaseDesk::Environment Node::Impl::LeaseEnvironment() {
   environment.boot_id = context.boot_id;
   environment.now = [this] { return context.loop->Now(); };
   environment.is_leader = [this] { return core->IsLeader(); };
+  environment.is_cluster_primary = [this] { return machine->facts().follow().is_primary(); };
   environment.leader = [this] { return core->leader(); };
   environment.when_readable = [this](Reads::Done done) {
     reads->Add(std::move(done), context.loop->Now());

@@ -137,6 +137,7 @@ void OwnEntries::ClearAlarmsThatPassed() {
 }
 
 void OwnEntries::CompactIfDue(Instant now) {
+  if (!facts().follow().is_primary()) return;  // A follower repeats the compactions of its source.
   const storage::MvccStore& store = env_.machine().store();
   auto due = compactor_.Tick(now, store.revision(), env_.core->IsLeader());
   if (due && options_.auto_compaction.yields_to_quota &&

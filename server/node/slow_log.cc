@@ -93,6 +93,8 @@ std::string Describe(const v1::LogEntry& entry) {
                           " writes:", entry.zookeeper().writes().write_size());
     case v1::LogEntry::kV2Write:
       return absl::StrCat("v2 path:", Key(entry.v2_write().path()));
+    case v1::LogEntry::kFollow:
+      return absl::StrCat("follow revisions:", entry.follow().revisions().revisions_size());
     case v1::LogEntry::REQUEST_NOT_SET:
       break;
   }

@@ -45,6 +45,11 @@ bool IsOfClients(WriteKind kind) {
          kind != WriteKind::kClusterVersion;
 }
 
+// Apply decides the same. This keeps the writes of misdirected clients out of the log.
+bool NeedsPrimary(WriteKind kind) {
+  return IsOfClients(kind) && kind != WriteKind::kFollow && kind != WriteKind::kLogin;
+}
+
 }  // namespace
 
 absl::Status WriteIntake::Check(WriteKind kind, std::string_view request,
@@ -63,6 +68,11 @@ absl::Status WriteIntake::Check(WriteKind kind, std::string_view request,
   } else if ((kind == WriteKind::kZooKeeper || kind == WriteKind::kV2Write) &&
              parts_.machine->facts().version() < kProtocolsVersion) {
     refusal = errors::NotAllUpgraded();
+  } else if (kind == WriteKind::kFollow && parts_.machine->facts().version() < kFollowVersion) {
+    refusal = absl::FailedPreconditionError(
+        "keelson: a cluster can follow or be fenced only after `kvctl upgrade --finalize`");
+  } else if (NeedsPrimary(kind) && !parts_.machine->facts().follow().is_primary()) {
+    refusal = errors::NotPrimary();
   } else if (context_.options.serves_zookeeper && PutsBelowZooKeeperPrefix(kind, request) &&
              IsZooKeeperPrefixEmpty(*parts_.machine->store().View())) {
     refusal = absl::PermissionDeniedError(

@@ -23,6 +23,7 @@ enum class WriteKind : uint32_t {
   kRevert = 23,
   kZooKeeper = 24,
   kV2Write = 25,
+  kFollow = 27,
 };
 
 }  // namespace keelson::server

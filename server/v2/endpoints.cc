@@ -82,6 +82,8 @@ void Endpoints::HandleKeys(const HttpRequest& request, std::shared_ptr<HttpReply
         {.on_end = [presence = exchange->presence] { presence->End(); }, .on_writable = nullptr});
   const absl::Status admitted = Admit(request, Right::kUser);
   if (!admitted.ok()) return keys_.Refuse(*exchange, ErrorOfStatus(admitted));
+  if (node_.facts().follow().is_closed())
+    return keys_.Refuse(*exchange, ErrorOfStatus(errors::NotPrimary()));
   // A v2 response cannot state its age. The error makes a client try the next member.
   if (keys.wait ? node_.CutOff() : node_.StallCause().has_value())
     return keys_.Refuse(*exchange, ErrorOfStatus(errors::NoLeader()));

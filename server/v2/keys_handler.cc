@@ -72,7 +72,9 @@ void KeysHandler::Handle(KeysRequest request, const ExchangePtr& exchange) {
   }
   if (request.is_write) return Write(std::move(request), exchange);
   if (request.wait) return Wait(request, exchange);
-  const auto read = [this, request, exchange](const absl::Status& status) {
+  const auto read = [this, request, exchange](absl::Status status) {
+    if (status.ok() && request.quorum && !node_.facts().follow().is_primary())
+      status = errors::NotPrimary();
     status.ok() ? GetInTurn(request, exchange) : Refuse(*exchange, ErrorOfStatus(status));
   };
   request.quorum ? node_.WhenReadable(lifetime_.IfAlive(read)) : read(absl::OkStatus());

@@ -166,7 +166,8 @@ void KvService::Range(CallPtr call, std::string_view bytes) {
   if (auto status = Validate(*request); !status.ok()) return Answer(*call, status);
   if (request->serializable()) return Read(call, *request);
   node_.WhenReadable([this, call = std::move(call),
-                      request = std::move(request)](const absl::Status& status) mutable {
+                      request = std::move(request)](const absl::Status& readable) mutable {
+    const absl::Status status = CheckLinearizable(node_, call->context(), readable);
     if (!status.ok()) return Answer(*call, status);
     Read(call, *request);
   });
@@ -177,7 +178,7 @@ void KvService::RangeStream(CallPtr call, etcdserverpb::RangeRequest request) {
   if (auto status = CheckStreamable(request); !status.ok()) return Answer(*call, status);
   const auto stream = PacedStream::Open(node_.loop(), node_.runner(), call);
   const bool serializable = request.serializable();
-  auto begin = [this, stream, call = std::move(call),
+  auto begin = [this, stream, call,
                 request = std::move(request)](const absl::Status& status) {
     if (!status.ok()) return stream->Fail(status);
     const absl::Status allowed = CheckCallerMay(node_, call->context(), request);
@@ -189,7 +190,9 @@ void KvService::RangeStream(CallPtr call, etcdserverpb::RangeRequest request) {
                   {.compacted = IsCompactedSince(node_, header.revision())});
   };
   if (serializable) return begin(absl::OkStatus());
-  node_.WhenReadable(std::move(begin));
+  node_.WhenReadable([this, call, begin = std::move(begin)](const absl::Status& readable) mutable {
+    begin(CheckLinearizable(node_, call->context(), readable));
+  });
 }
 
 void KvService::Read(const CallPtr& call, etcdserverpb::RangeRequest& request) {
@@ -215,10 +218,12 @@ void KvService::Txn(CallPtr call, const etcdserverpb::TxnRequest& request, std::
   }
   if (IsReadOnly(request)) {
     if (IsSerializable(request)) return ReadOnlyTxn(call, request);
-    return node_.WhenReadable([this, call = std::move(call), request](const absl::Status& status) {
-      if (!status.ok()) return Answer(*call, status);
-      ReadOnlyTxn(call, request);
-    });
+    return node_.WhenReadable(
+        [this, call = std::move(call), request](const absl::Status& readable) {
+          const absl::Status status = CheckLinearizable(node_, call->context(), readable);
+          if (!status.ok()) return Answer(*call, status);
+          ReadOnlyTxn(call, request);
+        });
   }
   if (guards_authority_) {
     if (auto status = CheckAuthorityKeys(request); !status.ok()) return Answer(*call, status);

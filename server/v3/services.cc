@@ -12,6 +12,7 @@
 #include "server/v3/backup_service.h"
 #include "server/v3/cluster_service.h"
 #include "server/v3/election_service.h"
+#include "server/v3/follow_service.h"
 #include "server/v3/fresh_reads.h"
 #include "server/v3/health_service.h"
 #include "server/v3/history_service.h"
@@ -88,6 +89,7 @@ struct Services::Parts {
     maintenance.AddTo(methods);
     AddBackupService(node, methods);
     AddUpgradeService(node, methods);
+    AddFollowService(node, methods);
     auth.AddTo(methods);
     node.OnAccessChange([this] { watch.JudgeAgain(); });
     lock.AddTo(methods);

@@ -24,7 +24,8 @@ struct Context {
   bool read_only = false;
 
   bool can_serve() const {
-    return !node.OutOfService() && !node.configuration().IsLearner(node.identity().member);
+    return !node.OutOfService() && !node.configuration().IsLearner(node.identity().member) &&
+           node.facts().follow().is_primary();
   }
 };
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/sha256.h"
 #include "base/try.h"
+#include "server/apply/errors.h"
 #include "server/znodes/jute.h"
 #include "server/zookeeper/mutants.h"
 #include "server/zookeeper/renewal.h"
@@ -121,6 +122,7 @@ std::string ConnectResponse(const ConnectRequest& request, const Grant& grant) {
 
 void Handshake(Context& context, const ConnectRequest& request, const Lifetime& owner,
                HandshakeDone done) {
+  if (!context.node.facts().follow().is_primary()) return done(errors::NotPrimary());
   if (!context.can_serve()) {
     return done(
         absl::UnavailableError("a learner or a damaged member serves no ZooKeeper session"));

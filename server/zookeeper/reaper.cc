@@ -38,8 +38,8 @@ absl::Status Reaper::FindDue(v1::ZooKeeperEntry::Reap* due) {
 
 void Reaper::Step() {
   v1::ZooKeeperEntry entry;
-  const bool has_read =
-      node_.HasLeader() && !node_.OutOfService() && FindDue(entry.mutable_reap()).ok();
+  const bool has_read = node_.HasLeader() && !node_.OutOfService() &&
+                        node_.facts().follow().is_primary() && FindDue(entry.mutable_reap()).ok();
   if (!has_read || cursor_->done()) cursor_ = nullptr;
   if (entry.reap().path().empty()) return ScheduleNext();
   node_.Write(WriteKind::kZooKeeper, entry.SerializeAsString(),

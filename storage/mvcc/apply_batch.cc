@@ -70,6 +70,10 @@ absl::Status ApplyBatch::SetCompactRevision(int64_t revision) {
 
 void ApplyBatch::SkipRevisions(int64_t revisions) { batch_->SkipRevisions(revisions); }
 
+absl::StatusOr<PutResult> ApplyBatch::PutCopy(const KeyValueRef& pair) {
+  return batch_->Put(pair.key, pair.value, pair.lease, &pair);
+}
+
 absl::Status ApplyBatch::TakeOver(Revision at, std::string_view key, const KeyValue* pair) {
   return batch_->TakeOver(at, key, pair);
 }

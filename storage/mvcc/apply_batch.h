@@ -121,6 +121,9 @@ class ApplyBatch {
 
   // REQUIRES: an open request; key not empty. Errors: DataLoss, IsTooMuchWork.
   absl::StatusOr<PutResult> Put(std::string_view key, std::string_view value, int64_t lease);
+  // The same with the create revision and the version of `pair`, whatever the key had before: for
+  // a copy of a store that has compacted the earlier versions.
+  absl::StatusOr<PutResult> PutCopy(const KeyValueRef& pair);
   // The removed version, null where there was none.
   absl::StatusOr<KeyValuePtr> Delete(std::string_view key);
   // Removes every key of the range, and returns their number. Shows each one to `removed`, which

@@ -158,7 +158,8 @@ void Batch::NoteSizeAndLease(const Version& now, const VersionPtr& replaced) {
   if (now.lease != 0) attachments_.Set(LeaseAttachmentKey(now.lease, now.key), std::string());
 }
 
-absl::StatusOr<PutResult> Batch::Put(std::string_view key, std::string_view value, int64_t lease) {
+absl::StatusOr<PutResult> Batch::Put(std::string_view key, std::string_view value, int64_t lease,
+                                     const KeyValueRef* original) {
   KEELSON_CHECK(!key.empty(), "a key is not empty");
   KEELSON_TRY_VALUE(replaced, Load(key, RecordReader::Cache::kLeave));
   if (kMutantFlushLosesByte && core_->unflushed_commits == 0)
@@ -170,6 +171,10 @@ absl::StatusOr<PutResult> Batch::Put(std::string_view key, std::string_view valu
   pair.mod_revision = next_change().main;
   pair.create_revision = IsLive(replaced) ? replaced->create_revision : pair.mod_revision;
   pair.version = IsLive(replaced) ? replaced->version + 1 : 1;
+  if (original != nullptr) {
+    pair.create_revision = original->create_revision;
+    pair.version = original->version;
+  }
   VersionPtr now =
       MakeVersion(pair, sub_, PushVersion(replaced.get(), next_change(), state_.compact_revision),
                   GoesApart(pair));

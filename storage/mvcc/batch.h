@@ -48,7 +48,8 @@ class Batch {
   absl::StatusOr<KeyValuePtr> Get(std::string_view key, int64_t at);
   absl::StatusOr<std::vector<KeyValuePtr>> Range(const KeyRange& range, int64_t at, uint64_t limit);
   absl::StatusOr<int64_t> Count(const KeyRange& range, int64_t at);
-  absl::StatusOr<PutResult> Put(std::string_view key, std::string_view value, int64_t lease);
+  absl::StatusOr<PutResult> Put(std::string_view key, std::string_view value, int64_t lease,
+                                const KeyValueRef* original = nullptr);
   absl::StatusOr<KeyValuePtr> Delete(std::string_view key);
   absl::Status ForEach(const KeyRange& range, ApplyBatch::PairVisitor visit);
   absl::StatusOr<int64_t> DeleteRange(const KeyRange& range,

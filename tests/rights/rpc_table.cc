@@ -79,6 +79,8 @@ constexpr RpcRow kRows[] = {
     {"/keelson.v1.History/Revert", For::kOwners, "prefix: 'hers/' revision: 1 dry_run: true"},
     {"/keelson.v1.Upgrade/Status", For::kUsers, ""},
     {"/keelson.v1.Upgrade/Finalize", For::kRoot, ""},
+    {"/keelson.v1.Follow/Status", For::kRoot, ""},
+    {"/keelson.v1.Follow/Write", For::kRoot, "transition {}"},
     {"/keelson.v1.Backup/ReadLog", For::kRoot, ""},
     {"/keelson.v1.Backup/HashState", For::kRoot, ""},
     {"/keelson.v1.Traffic/Measure", For::kRoot, "duration_ms: 1"},

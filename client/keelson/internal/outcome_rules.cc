@@ -88,13 +88,17 @@ Outcome Judge(Effect effect, const CallEnd& end, Server server) {
   if (end.reach == Reach::kSent || IsAnswerLost(end.status)) return Outcome::kUnknown;
   if (IsLateRefusal(end) && server != Server::kKeelson) return Outcome::kUnknown;
   const bool refused = IsRefusal(end.status.code()) || IsRefusalText(end.status.message()) ||
-                       IsTooEarlyForUsers(end.status);
+                       IsTooEarlyForUsers(end.status) || IsNotPrimary(end.status);
   return refused ? Outcome::kFailed : Outcome::kUnknown;
 }
 
 bool IsFinal(const absl::Status& status) {
   return absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status) ||
          absl::IsUnauthenticated(status) || absl::IsUnimplemented(status);
+}
+
+bool IsNotPrimary(const absl::Status& status) {
+  return absl::StrContains(status.message(), "keelson: this cluster is not the primary");
 }
 
 bool IsTooOld(const absl::Status& status) {
@@ -105,7 +109,7 @@ bool IsTooOld(const absl::Status& status) {
 bool MayRetry(Effect effect, const CallEnd& end) {
   if (end.status.ok()) return false;
   if (NeverLeft(end) || IsLearner(end.status) || IsTooEarlyForUsers(end.status)) return true;
-  if (IsDamagedMember(end)) return true;
+  if (IsDamagedMember(end) || IsNotPrimary(end.status)) return true;
   if (effect == Effect::kWrites) return false;
   if (IsTooOld(end.status)) return true;
   switch (end.status.code()) {

@@ -39,6 +39,9 @@ bool MayRetry(Effect effect, const CallEnd& end);
 // keep-alive, a login) ends with such a failure.
 bool IsFinal(const absl::Status& status);
 
+// Whether the cluster follows another one, or is fenced. The client may know the primary, too.
+bool IsNotPrimary(const absl::Status& status);
+
 // Whether a member refused a read because what it has is too old (ReadOptions::max_age).
 bool IsTooOld(const absl::Status& status);
 

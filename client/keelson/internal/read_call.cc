@@ -143,7 +143,7 @@ class ReadCall : public std::enable_shared_from_this<ReadCall> {
     if (!core_->quorum().MayProbe()) return;
     UnaryRequest question{
         .method = "/etcdserverpb.KV/Range",
-        .body = ToWire(KeyRange::Key("health"), {.count_only = true}).SerializeAsString(),
+        .body = internal::ToWire(KeyRange::Key("health"), {.count_only = true}).SerializeAsString(),
         .effect = Effect::kReads};
     StartUnary(core_, std::move(question), [core = core_](absl::StatusOr<UnaryAnswer> answer) {
       core->quorum().Probed(answer.ok() || absl::IsPermissionDenied(answer.status()));

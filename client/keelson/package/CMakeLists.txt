@@ -49,13 +49,14 @@ install(TARGETS keelson_archive EXPORT keelsonTargets COMPONENT client
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client
   INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} ${headers})
 install(EXPORT keelsonTargets NAMESPACE keelson:: DESTINATION ${package} COMPONENT client)
-# detour.h serves only kvctl, and may change in any release.
-list(REMOVE_ITEM public_client/keelson client/keelson/detour.h)
+# These serve only kvctl, and may change in any release.
+list(REMOVE_ITEM public_client/keelson client/keelson/detour.h client/keelson/raw_calls.h)
 foreach(folder ${folders})
   list(TRANSFORM public_${folder} PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE public)
   install(FILES ${public} DESTINATION ${headers}/${folder} COMPONENT client)
 endforeach()
-install(DIRECTORY ${short}/keelson/ DESTINATION ${headers} COMPONENT client PATTERN detour.h EXCLUDE)
+install(DIRECTORY ${short}/keelson/ DESTINATION ${headers} COMPONENT client
+  PATTERN detour.h EXCLUDE PATTERN raw_calls.h EXCLUDE)
 
 configure_package_config_file(keelsonConfig.cmake.in keelsonConfig.cmake
   INSTALL_DESTINATION ${package})

@@ -11,8 +11,8 @@
 namespace keelson::control {
 
 // Changes `restored`, an earlier release that has been ready. Each of its one-off services keeps
-// the present version if that runs or has completed, and is left out if it would start again. Returns a sentence for each
-// change. `view` has the tasks of the application.
+// the present version if that runs or has completed, and is left out if it would start again.
+// Returns a sentence for each change. `view` has the tasks of the application.
 std::vector<std::string> SpareOneOffs(const model::ClusterView& view,
                                       const StoredApplication& stored,
                                       model::ApplicationSpec* restored);

@@ -1,5 +1,7 @@
 keelson_compile_quickly()
 
+add_subdirectory(follow)
+
 if(KEELSON_WITH_GRPC)
   # The command line's frame, and the commands of the store.
   keelson_library(kvctl_store
@@ -20,12 +22,15 @@ if(KEELSON_WITH_GRPC)
       members/alarm_commands.cc members/check.cc members/check_command.cc members/check_datascale.cc
       members/doctor.cc members/doctor_repairs.cc members/doctor_command.cc members/endpoint_commands.cc members/finalize.cc members/load.cc
       members/member_commands.cc members/member_names.cc members/survey.cc
-      members/doctor_protocols.cc members/replace_command.cc members/shared_flags.cc members/top_command.cc members/top_traffic.cc
+      members/doctor_follow.cc members/doctor_protocols.cc members/replace_command.cc members/shared_flags.cc members/top_command.cc members/top_traffic.cc
       access/access_text.cc access/auth_commands.cc access/identity_commands.cc access/login_advice.cc
       access/profile_commands.cc access/role_commands.cc access/user_commands.cc
       locks/claim_commands.cc locks/program.cc locks/program_keeper.cc locks/terminal_job.cc
     DEPS keelson_client keelson_command_line keelson_point_in_time keelson_record_file keelson_registry keelson_status keelson_subprocess keelson_version keelson_worker_pool
       OpenSSL::SSL PkgConfig::CURL resolv)
+  keelson_library(kvctl_following
+    SRCS transfer/follow_commands.cc transfer/follow_output.cc transfer/follow_session.cc
+    DEPS kvctl_store kvctl_follow)
   keelson_library(kvctl_compose
     SRCS
       compose/command_line.cc compose/completion.cc compose/container_verbs.cc compose/lifecycle_verbs.cc
@@ -46,7 +51,7 @@ if(KEELSON_WITH_GRPC)
     DEPS kvctl_apps)
   add_subdirectory(ui)
   keelson_library(kvctl_lib SRCS cluster_choice.cc command_table.cc completion_command.cc habits.cc help.cc invoke.cc run.cc
-    DEPS kvctl_ui kvctl_generators kvctl_services kvctl_apps kvctl_store)
+    DEPS kvctl_ui kvctl_following kvctl_generators kvctl_services kvctl_apps kvctl_store)
 
   add_executable(kvctl main.cc)
   target_link_libraries(kvctl PRIVATE kvctl_lib)

@@ -58,7 +58,7 @@ constexpr Topic kTopics[] = {
     {"hosts", "init node upgrade rebalance tunnel"},
     {"keys", "get put del txn watch tree history diff revert compact lease lock elect zk"},
     {"store", "doctor top member endpoint move-leader alarm defrag check tune"},
-    {"transfer", "snapshot backup export import make-mirror"},
+    {"transfer", "snapshot backup export import follow make-mirror"},
     {"access", "login token identity ca auth user role share"},
     {"client", "profile completion version"},
 };

@@ -10,6 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "cluster/status/problem.h"
+#include "kvctl/members/doctor_follow.h"
 #include "kvctl/members/doctor_protocols.h"
 #include "kvctl/members/doctor_repairs.h"
 #include "kvctl/output/text.h"
@@ -46,6 +47,7 @@ class Doctor {
     Quota();
     Alarms();
     for (Finding& finding : DiagnoseRepairs(members_)) findings_.push_back(std::move(finding));
+    for (Finding& finding : DiagnoseFollowing(members_)) findings_.push_back(std::move(finding));
     Versions();
     Reads();
     Clocks();

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "kvctl/follow/fence_id.h"
 
 namespace keelson::kvctl {
 
@@ -55,6 +56,10 @@ std::string AdviceOnAlarm(const client::Alarm& alarm, const std::vector<MemberFa
     return one.member.id == alarm.member_id || one.member.id == 0;
   };
   if (std::none_of(members.begin(), members.end(), is_named)) {
+    if (follow::IsFenceId(alarm.member_id)) {
+      return "`kvctl follow switch` has fenced this cluster. Do not disarm the alarm; `kvctl "
+             "follow switch --abort` on the target's endpoints does that if it is safe";
+    }
     return "no member has this id: run `kvctl alarm disarm`";
   }
   return "its data is damaged or differs. It tries to repair itself; if the alarm stays, its log "

@@ -34,7 +34,7 @@ LAYERS = {
     "server": [["seams", "log", "tls"], ["budget", "call", "loop"], ["access", "rpc"], ["v2store", "znodes"],
                ["apply", "peer"], ["etcd", "lease", "watch"], ["node"], ["backup"], ["api"],
                ["v2", "v3", "zookeeper"], ["audit"], ["kvd"]],
-    "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
+    "kvctl": [["follow", "output"], ["cli"], ["compose", "locks", "members"], ["keys"],
               ["access", "transfer"], ["setup"], ["apps"], ["convert", "services", "tune"], ["ui"], ["."]],
     "cluster": [["model", "net", "drivers/restic", "drivers/rsync", "web"],
                 ["compose", "content", "drivers/dns", "drivers/engine", "drivers/haproxy", "registry", "schedule", "targets"],

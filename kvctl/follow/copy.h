@@ -1,0 +1,18 @@
+// Brings a Keelson cluster to the state of a snapshot of its source. The target may be empty, hold
+// a part of an earlier copy, or be behind the source's compaction.
+#pragma once
+
+#include <memory>
+
+#include "kvctl/follow/changes.h"
+#include "kvctl/follow/keelson_target.h"
+#include "kvctl/follow/users.h"
+
+namespace keelson::kvctl::follow {
+
+// Returns a watch that has begun before the snapshot. REQUIRES: the target's mode is COPYING, and
+// no other command has its epoch.
+absl::StatusOr<std::unique_ptr<Changes>> CopySnapshot(Side& source, UserReader& users,
+                                                      KeelsonTarget& target);
+
+}  // namespace keelson::kvctl::follow

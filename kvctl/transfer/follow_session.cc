@@ -1,0 +1,183 @@
+#include "kvctl/transfer/follow_session.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <cstdlib>
+#include <cstring>
+#include <ostream>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "base/escape.h"
+#include "base/os.h"
+#include "base/owned_fd.h"
+#include "client/keelson/detour.h"
+#include "client/keelson/raw_calls.h"
+#include "kvctl/cli/addresses.h"
+#include "kvctl/cli/password.h"
+#include "kvctl/cli/settings.h"
+#include "kvctl/transfer/transfer.h"
+
+namespace keelson::kvctl {
+namespace {
+
+class ClientLink final : public follow::Link {
+ public:
+  explicit ClientLink(const client::Client& client)
+      : calls_(client.kv().core(),
+               {{"keelson-follow", "true"}, {"keelson-snapshot-format", "etcd"}}) {}
+
+  follow::Pending<std::string> Start(const std::string& endpoint, const std::string& method,
+                                     std::string request, absl::Duration timeout) override {
+    const auto call = std::make_shared<client::Future<std::string>>(
+        calls_.CallAsync(endpoint, method, std::move(request), timeout));
+    return [call] { return call->Get(); };
+  }
+  std::unique_ptr<follow::Stream> Open(const std::string& endpoint,
+                                       const std::string& method) override {
+    return calls_.Open(endpoint, method);
+  }
+
+ private:
+  const client::RawCalls calls_;
+};
+
+client::ClientOptions OptionsOf(const Invocation& invocation) {
+  return client::RawCalls(invocation.client().kv().core(), {}).options();
+}
+
+absl::Status ScratchError(const std::string& directory) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      "a temporary file in ", directory, " failed: ", std::strerror(errno),
+      ". The directory needs room for a snapshot of the source; TMPDIR names another one"));
+}
+
+class UnlinkedFile final : public follow::Scratch {
+ public:
+  UnlinkedFile(OwnedFd file, std::string directory)
+      : file_(std::move(file)), directory_(std::move(directory)) {}
+
+  absl::Status Append(std::string_view bytes) override {
+    if (!file_.WriteAll(bytes)) return ScratchError(directory_);
+    size_ += bytes.size();
+    return absl::OkStatus();
+  }
+  absl::StatusOr<size_t> Read(uint64_t offset, size_t size, char* into) const override {
+    const ssize_t got = os::Uninterrupted(
+        [&] { return ::pread(file_.get(), into, size, static_cast<off_t>(offset)); });
+    if (got < 0) return ScratchError(directory_);
+    return static_cast<size_t>(got);
+  }
+  uint64_t size() const override { return size_; }
+
+ private:
+  const OwnedFd file_;
+  const std::string directory_;
+  uint64_t size_ = 0;
+};
+
+}  // namespace
+
+std::vector<FlagSpec> SourceFlags() {
+  std::vector<FlagSpec> flags = OtherClusterFlags("from-", "for the source");
+  flags.insert(flags.begin(), {.name = "from",
+                               .kind = FlagSpec::Kind::kList,
+                               .value_name = "HOST:PORT,...",
+                               .help = "the members of the source, written as for --endpoints"});
+  return flags;
+}
+
+absl::StatusOr<std::unique_ptr<FollowSession>> FollowSession::Open(Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  std::unique_ptr<FollowSession> session(new FollowSession(invocation));
+  KEELSON_TRY_VALUE(endpoints, ReadEndpoints(flags.List("from")));
+  KEELSON_TRY_VALUE(who, CredentialsOf(flags, {.user = "from-user", .password = "from-password"},
+                                       invocation.environment()));
+  session->source_options_ = {.endpoints = std::move(endpoints),
+                              .dial_timeout = flags.Duration("dial-timeout"),
+                              .tls = TlsOf(flags, "from-"),
+                              .user = who.user,
+                              .password = who.password};
+  // Both sides have the same users, so one login serves both.
+  if (who.user.empty()) {
+    session->source_options_.user = OptionsOf(invocation).user;
+    session->source_options_.password = OptionsOf(invocation).password;
+  }
+  KEELSON_TRY(session->ConnectToTarget());
+  return session;
+}
+
+absl::Status FollowSession::ConnectToTarget() {
+  client::ClientOptions options = OptionsOf(invocation_);
+  if (options.user.empty() && !source_options_.user.empty()) {
+    options.user = source_options_.user;
+    options.password = source_options_.password;
+    KEELSON_TRY_VALUE(client, client::Client::Create(std::move(options)));
+    target_client_ = std::move(client);
+  }
+  target_link_ =
+      std::make_unique<ClientLink>(target_client_ ? *target_client_ : invocation_.client());
+  target_.emplace(*this, *target_link_, "the target", invocation_.endpoints(),
+                  invocation_.flags().Duration("command-timeout"));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<follow::Side*> FollowSession::Source() {
+  if (source_) return &*source_;
+  std::vector<std::string>& endpoints = source_options_.endpoints;
+  if (endpoints.empty()) {
+    KEELSON_TRY_VALUE(status, target_->ReadStatus());
+    const auto& recorded = status.record().note().peer_endpoints();
+    endpoints.assign(recorded.begin(), recorded.end());
+  }
+  if (endpoints.empty()) {
+    return absl::InvalidArgumentError(
+        "the cluster of --endpoints has no record of a source; name it with --from HOST:PORT,...");
+  }
+  // Behind this cluster's SSH connection, the same addresses may belong to other machines.
+  client::ExemptFromDetour(endpoints, invocation_.endpoints());
+  KEELSON_TRY_VALUE(client, client::Client::Create(source_options_));
+  source_client_ = std::move(client);
+  source_link_ = std::make_unique<ClientLink>(*source_client_);
+  source_.emplace(*this, *source_link_, "the source", endpoints,
+                  invocation_.flags().Duration("command-timeout"));
+  return &*source_;
+}
+
+absl::Duration FollowSession::Now() const {
+  return absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
+}
+
+void FollowSession::Wait(absl::Duration duration) { absl::SleepFor(duration); }
+
+// /tmp is often kept in memory, and a snapshot can be larger than that.
+absl::StatusOr<std::unique_ptr<follow::Scratch>> FollowSession::NewScratch() {
+  const auto& variables = invocation_.environment().all_variables;
+  const auto chosen = variables.find("TMPDIR");
+  const std::string directory =
+      chosen == variables.end() || chosen->second.empty() ? "/var/tmp" : chosen->second;
+  std::string path = directory + "/kvctl-follow-XXXXXX";
+  OwnedFd file(::mkostemp(path.data(), O_CLOEXEC));
+  if (!file.ok() || ::unlink(path.c_str()) != 0) return ScratchError(directory);
+  return std::make_unique<UnlinkedFile>(std::move(file), directory);
+}
+
+void FollowSession::Say(const std::string& text) {
+  progress_.reset();
+  invocation_.err() << EscapeMessage(text) << "\n" << std::flush;
+}
+
+void FollowSession::ShowProgress(uint64_t done, uint64_t total) {
+  if (!progress_) progress_.emplace(invocation_, ProgressLine::Unit::kBytes);
+  progress_->Show(done, total);
+}
+
+void FollowSession::ListenForSignals() {
+  listener_.emplace(invocation_.stop(), [this] { stopped_.Set(); });
+}
+
+}  // namespace keelson::kvctl

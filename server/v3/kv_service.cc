@@ -178,8 +178,7 @@ void KvService::RangeStream(CallPtr call, etcdserverpb::RangeRequest request) {
   if (auto status = CheckStreamable(request); !status.ok()) return Answer(*call, status);
   const auto stream = PacedStream::Open(node_.loop(), node_.runner(), call);
   const bool serializable = request.serializable();
-  auto begin = [this, stream, call,
-                request = std::move(request)](const absl::Status& status) {
+  auto begin = [this, stream, call, request = std::move(request)](const absl::Status& status) {
     if (!status.ok()) return stream->Fail(status);
     const absl::Status allowed = CheckCallerMay(node_, call->context(), request);
     if (!allowed.ok()) return stream->Fail(allowed);

@@ -13,6 +13,13 @@ absl::Status TooLateToAbort(SwitchResult* result) {
       "target, and switch again");
 }
 
+// An interrupted command may have left a request for a fence on its way. A new epoch stops it. A
+// cluster that refuses the entry, because it is not finalized, refuses that request too.
+absl::Status RenewEpoch(Side& primary, v1::FollowRecord* record) {
+  const absl::Status status = primary.Pass(record, v1::FOLLOW_PRIMARY, record->note());
+  return absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
+}
+
 // The fence is read before the target gives up the switch. A later switch raises a new fence, which
 // this command then leaves alone.
 absl::Status AbortAtKeelson(Side& source, Side& target, v1::FollowRecord record,
@@ -27,9 +34,8 @@ absl::Status AbortAtKeelson(Side& source, Side& target, v1::FollowRecord record,
   KEELSON_TRY_VALUE(fence, ReadFence(source, target.id()));
   result->writable = Writable::kUnknown;
   KEELSON_TRY(target.Pass(&record, v1::FOLLOW_FOLLOWING, source.AsPeer()));
-  // An interrupted command may have left a request for a fence on its way. A new epoch stops it.
   if (!fence.is_up && fence.obstacle.ok() && !source.is_etcd())
-    KEELSON_TRY(source.Pass(&fence.record, v1::FOLLOW_PRIMARY, fence.record.note()));
+    KEELSON_TRY(RenewEpoch(source, &fence.record));
   KEELSON_TRY(Unfence(source, std::move(fence)));
   KEELSON_TRY_VALUE(after, ReadFence(source, target.id()));
   KEELSON_TRY(after.obstacle);
@@ -43,11 +49,9 @@ absl::Status AbortAtSource(Side& source, const v1::FollowStatus& status, SwitchR
   v1::FollowRecord record = status.record();
   if (record.mode() == v1::FOLLOW_FENCED && record.note().equal_at() != 0)
     return TooLateToAbort(result);
-  // As a primary, too: the new epoch stops a request for a fence that is still on its way.
   result->writable = Writable::kUnknown;
-  const bool is_fenced = record.mode() == v1::FOLLOW_FENCED;
-  KEELSON_TRY(
-      source.Pass(&record, v1::FOLLOW_PRIMARY, is_fenced ? v1::FollowNote() : record.note()));
+  KEELSON_TRY(record.mode() == v1::FOLLOW_FENCED ? source.Pass(&record, v1::FOLLOW_PRIMARY, {})
+                                                 : RenewEpoch(source, &record));
   result->writable = Writable::kSource;
   return absl::OkStatus();
 }

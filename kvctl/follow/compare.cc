@@ -39,8 +39,10 @@ absl::Status ComparePairs(const Pairs& source, const Pairs& target, int64_t revi
 }
 
 // A linearizable read of the source knows every revision that the target can have.
-absl::StatusOr<RangeResponse> ReadRange(Side& side, const RangeRequest& request) {
-  absl::StatusOr<RangeResponse> response = side.Call<RangeResponse>(kRangeMethod, request);
+absl::StatusOr<RangeResponse> ReadRange(Side& side, const RangeRequest& request,
+                                        size_t response_bytes) {
+  absl::StatusOr<RangeResponse> response =
+      side.Call<RangeResponse>(kRangeMethod, request, response_bytes);
   if (!absl::StrContains(response.status().message(), "future revision")) return response;
   return Diverged(absl::StrCat("it has revision ", request.revision(), ", and the source has not"));
 }
@@ -54,7 +56,9 @@ absl::Status CompareFrom(Side& source, Side& target, const Meanwhile& meanwhile,
     RangeRequest same = *rest;
     same.set_limit(page.size() + 1);
     if (!is_last) same.set_range_end(page.rbegin()->key() + '\0');
-    KEELSON_TRY_VALUE(found, ReadRange(other, same));
+    size_t bytes = 0;
+    for (const mvccpb::KeyValue& pair : page) bytes += pair.ByteSizeLong();
+    KEELSON_TRY_VALUE(found, ReadRange(other, same, bytes));
     KEELSON_TRY(target.is_etcd() ? ComparePairs(page, found.kvs(), same.revision())
                                  : ComparePairs(found.kvs(), page, same.revision()));
     rest->set_key(same.range_end());
@@ -111,7 +115,7 @@ absl::Status CompareBriefly(Side& source, Side& target, int64_t revision) {
   RangeRequest first = AllKeysAt(revision);
   first.set_limit(100);
   first.set_keys_only(true);
-  KEELSON_TRY_VALUE(there, ReadRange(source, first));
+  KEELSON_TRY_VALUE(there, ReadRange(source, first, 0));
   KEELSON_TRY_VALUE(here, target.Call<RangeResponse>(kRangeMethod, first));
   // etcd 3.7 answers such a request from its index, which does not know the leases.
   for (RangeResponse* response : {&there, &here}) {

@@ -38,6 +38,19 @@ absl::StatusOr<std::vector<std::string>> FindStaleKeys(const Snapshot& snapshot,
   return stale;
 }
 
+// A full target would make the source send one snapshot after the other.
+absl::Status CheckHasRoom(KeelsonTarget& target) {
+  KEELSON_TRY_VALUE(listed, target.side().Call<etcdserverpb::AlarmResponse>(
+                                "/etcdserverpb.Maintenance/Alarm", etcdserverpb::AlarmRequest()));
+  const auto is_full = [](const auto& one) { return one.alarm() == etcdserverpb::NOSPACE; };
+  if (std::ranges::none_of(listed.alarms(), is_full)) return absl::OkStatus();
+  // The source has compacted all of the history that this target has.
+  if (target.record().mode() != v1::FOLLOW_COPYING && target.compact_revision() < target.revision())
+    KEELSON_TRY(target.Compact(target.revision()));
+  return target.side().Blame(absl::ResourceExhaustedError(
+      "it has the alarm NOSPACE; check its disk and its --quota-backend-bytes"));
+}
+
 // Sends the events of a snapshot as revisions. A watch may begin at the compaction revision, so
 // that revision and the one before it need care, and are held back until both are complete.
 class Replay {
@@ -115,6 +128,10 @@ class Replay {
 absl::StatusOr<std::unique_ptr<Changes>> CopySnapshot(Side& source, UserReader& users,
                                                       KeelsonTarget& target) {
   World& world = source.world();
+  KEELSON_TRY(CheckHasRoom(target));
+  const bool has_missed_compaction = target.record().mode() != v1::FOLLOW_COPYING;
+  if (has_missed_compaction)
+    world.Say("The source has compacted revisions that the target lacks, so it is copied again.");
   KEELSON_TRY_VALUE(start, source.ReadStatus());
   auto changes = std::make_unique<Changes>(source, start.revision() + 1);
   const Meanwhile spool = [&] {
@@ -125,6 +142,9 @@ absl::StatusOr<std::unique_ptr<Changes>> CopySnapshot(Side& source, UserReader& 
   KEELSON_TRY_VALUE(snapshot, users.FetchSnapshot(spool, /*shows_progress=*/true));
   // The users come first, so that the keys are never open to everybody.
   KEELSON_TRY_VALUE(all_users, users.Read(spool, UserReader::Doubt::kNever));
+  // Until now the target could be promoted, and from now on the copy needs nothing of the source.
+  if (has_missed_compaction)
+    KEELSON_TRY(target.Pass(v1::FOLLOW_COPYING, source.AsPeer(), target.revision()));
   KEELSON_TRY(target.SetUsers(all_users, spool));
 
   world.Say(absl::StrCat("Copying the snapshot of ",

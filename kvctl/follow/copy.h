@@ -10,8 +10,8 @@
 
 namespace keelson::kvctl::follow {
 
-// Returns a watch that has begun before the snapshot. REQUIRES: the target's mode is COPYING, and
-// no other command has its epoch.
+// Returns a watch that has begun before the snapshot. A target that is FOLLOWING stays so until the
+// snapshot is here. REQUIRES: if the target is COPYING, no other command has its epoch.
 absl::StatusOr<std::unique_ptr<Changes>> CopySnapshot(Side& source, UserReader& users,
                                                       KeelsonTarget& target);
 

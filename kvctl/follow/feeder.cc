@@ -11,8 +11,10 @@ namespace {
 
 constexpr absl::Duration kBeatInterval = absl::Milliseconds(150);
 constexpr absl::Duration kMatchInterval = absl::Seconds(1);
-// A member that is cut off keeps a watch open, and sends nothing.
+// A member that is cut off keeps a watch open, and sends nothing. A large revision on a slow link
+// looks the same, so each further watch gets twice the time.
 constexpr absl::Duration kMaxSilence = absl::Seconds(20);
+constexpr int kMaxSilences = 4;
 
 }  // namespace
 
@@ -62,9 +64,13 @@ absl::Status Feeder::CopyRevisions(absl::Duration timeout) {
   KEELSON_TRY_VALUE(revisions, changes_->Next(timeout));
   std::erase_if(revisions, [&](const auto& one) { return one.number() <= target_.revision(); });
   if (revisions.empty()) {
-    if (beat_.source_revision() <= target_.revision()) last_progress_ = world_.Now();
-    if (world_.Now() < last_progress_ + kMaxSilence) return absl::OkStatus();
-    return source_.Blame(absl::UnavailableError("the watch has fallen silent"));
+    if (beat_.source_revision() <= target_.revision()) {
+      last_progress_ = world_.Now();
+      silences_ = 0;
+    }
+    if (world_.Now() < last_progress_ + kMaxSilence * (1 << silences_)) return absl::OkStatus();
+    silences_ = std::min(silences_ + 1, kMaxSilences);
+    return source_.Blame(absl::DeadlineExceededError("the watch has fallen silent"));
   }
   if (revisions.back().number() - target_.revision() != std::ssize(revisions))
     return source_.Blame(absl::UnavailableError("the watch has skipped a revision"));
@@ -78,7 +84,11 @@ absl::Status Feeder::Feed(absl::Duration timeout) {
   if (world_.Now() >= next_beat_) KEELSON_TRY(Beat());
   absl::Status status = CopyRevisions(timeout);
   if (!status.ok()) changes_ = nullptr;
-  if (IsTransient(status)) source_.NextMember();
+  if (IsTransient(status)) {
+    source_.NextMember();
+  } else if (absl::IsResourceExhausted(status)) {
+    KEELSON_TRY(MatchCompaction());  // Nothing else gives a full target room.
+  }
   return status;
 }
 
@@ -92,6 +102,14 @@ Meanwhile Feeder::meanwhile() {
         world_.Now() + std::clamp(world_.Now() - begin, absl::Milliseconds(2), kBeatInterval);
     return absl::OkStatus();
   };
+}
+
+absl::Status Feeder::CompareWhileFeeding() {
+  const Meanwhile feed = [this, due = meanwhile()] {
+    absl::Status status = due();
+    return IsTransient(status) ? CheckNotStopped(world_) : status;
+  };
+  return CompareAll(source_, target_.side(), feed).status();
 }
 
 absl::Status Feeder::MatchCompaction() {

@@ -36,11 +36,14 @@ class Feeder {
   // Copies revisions until the target has all that the source has acknowledged before the call.
   absl::Status CatchUp(absl::Duration deadline);
   absl::Status MatchLeasesAndUsers(UserReader::Doubt doubt);
-  // Keeps revisions flowing during long work.
-  Meanwhile meanwhile();
+  // Compares all keys of the two sides. DataLoss names the first difference.
+  absl::Status CompareWhileFeeding();
 
-  // Whether the target has once had all that the source had.
-  bool has_caught_up() const { return beat_.reached() > 0; }
+  // Whether the target has once had all that the source had, since the start or ForgetCatchingUp.
+  bool has_caught_up() const { return beat_.reached() > forgotten_beat_; }
+  void ForgetCatchingUp() {
+    forgotten_beat_ = marks_.empty() ? beat_.reached() : marks_.back().beat;
+  }
 
  private:
   // The source's revision, as read after the response to a beat.
@@ -50,6 +53,8 @@ class Feeder {
     int64_t revision = 0;
   };
 
+  // Keeps revisions flowing during long work.
+  Meanwhile meanwhile();
   absl::Status Feed(absl::Duration timeout);
   absl::Status CopyRevisions(absl::Duration timeout);
   absl::Status Beat();
@@ -64,11 +69,13 @@ class Feeder {
   std::optional<v1::FollowUsers> sent_users_;
   std::deque<Mark> marks_;  // not reached yet
   v1::FollowBeat beat_;     // what the next beat reports
+  uint64_t forgotten_beat_ = 0;
   int64_t source_compact_revision_ = 0;
   absl::Duration next_beat_;
   absl::Duration next_match_;
   absl::Duration next_feed_;
   absl::Duration last_progress_;
+  int silences_ = 0;  // since the target last had all revisions
 };
 
 }  // namespace keelson::kvctl::follow

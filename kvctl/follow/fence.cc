@@ -71,6 +71,15 @@ absl::StatusOr<FenceState> ReadFence(Side& source, uint64_t target_id) {
   return state;
 }
 
+// No record has this epoch, so the entry has no effect.
+absl::Status CheckIsFinalized(Side& keelson) {
+  v1::FollowEntry entry;
+  entry.set_epoch(UINT64_MAX);
+  entry.mutable_beat();
+  const absl::Status status = keelson.Call<v1::FollowResult>(kWriteMethod, entry).status();
+  return absl::IsAborted(status) ? absl::OkStatus() : status;
+}
+
 absl::StatusOr<FenceState> RaiseFence(Side& source, const v1::FollowNote& successor,
                                       uint64_t attempt) {
   KEELSON_TRY_VALUE(state, ReadFence(source, successor.peer_id()));

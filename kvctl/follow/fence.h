@@ -19,6 +19,9 @@ struct FenceState {
 
 absl::StatusOr<FenceState> ReadFence(Side& source, uint64_t target_id);
 
+// Returns FailedPrecondition if a Keelson cluster cannot change its mode yet.
+absl::Status CheckIsFinalized(Side& keelson);
+
 // Raises a new fence, also if one is up, so that a delayed Unfence has no effect on it. `attempt`
 // differs each time.
 absl::StatusOr<FenceState> RaiseFence(Side& source, const v1::FollowNote& successor,

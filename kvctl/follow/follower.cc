@@ -59,13 +59,12 @@ class Follower {
       KEELSON_TRY(target.Pass(mode, source_.AsPeer()));
     has_begun_ = true;
     absl::Status ended = mode == v1::FOLLOW_COPYING ? CopyAndFeed(target) : Feed(target, nullptr);
-    while (absl::IsOutOfRange(ended)) {
-      world_.Say(
-          "The source has compacted revisions that the target lacks, so it is copied again.");
+    while (absl::IsOutOfRange(ended)) ended = CopyAndFeed(target);
+    ended = UnlessSwitched(target_, target.record().epoch(), ended);
+    // Nobody may read or promote a mixture of two histories.
+    if (absl::IsDataLoss(ended) && must_compare_ && target.record().mode() == v1::FOLLOW_FOLLOWING)
       KEELSON_TRY(target.Pass(v1::FOLLOW_COPYING, source_.AsPeer()));
-      ended = CopyAndFeed(target);
-    }
-    return UnlessSwitched(target_, target.record().epoch(), ended);
+    return ended;
   }
 
   absl::StatusOr<v1::FollowMode> ModeToBeginWith(const v1::FollowStatus& status,
@@ -97,8 +96,10 @@ class Follower {
   }
 
   absl::Status CopyAndFeed(KeelsonTarget& target) {
+    // A source that was restored from a backup lacks revisions that the target has kept.
+    must_compare_ = must_compare_ || target.revision() > 1;
     auto changes = CopySnapshot(source_, users_, target);
-    if (absl::IsAborted(changes.status()))
+    if (absl::IsAborted(changes.status()) && target.record().mode() == v1::FOLLOW_COPYING)
       return absl::FailedPreconditionError("another `kvctl follow` has taken the copy over");
     KEELSON_TRY(changes.status());
     KEELSON_TRY(target.Pass(v1::FOLLOW_FOLLOWING, source_.AsPeer()));
@@ -147,8 +148,18 @@ class Follower {
   absl::Status Feed(Target& target, std::unique_ptr<Changes> changes) {
     Feeder feeder(source_, users_, target, std::move(changes));
     for (bool has_said = false;;) {
-      KEELSON_TRY(feeder.Step());
+      const absl::Status stepped = feeder.Step();
+      // On a slow link a call waits behind the watch, whose progress must not be thrown away.
+      if (absl::IsDeadlineExceeded(stepped)) {
+        Report(stepped);
+        feeder.ForgetCatchingUp();
+        has_said = false;
+        continue;
+      }
+      KEELSON_TRY(stepped);
       if (!feeder.has_caught_up() || std::exchange(has_said, true)) continue;
+      if (must_compare_) KEELSON_TRY(feeder.CompareWhileFeeding());
+      must_compare_ = false;
       reported_.clear();
       world_.Say(absl::StrCat("The target has caught up at revision ", target.revision(),
                               ", and follows the source."));
@@ -161,6 +172,7 @@ class Follower {
   UserReader users_;
   std::optional<EtcdKeeper> keeper_;
   bool has_begun_ = false;
+  bool must_compare_ = false;  // The last copy has begun with a target that had keys.
   std::string reported_;
   absl::Duration reported_at_;
 };
@@ -215,7 +227,7 @@ absl::StatusOr<FollowEnd> Follow(Side& source, Side& target, bool awaits_target)
     if (!absl::IsAborted(ended) && !(may_pass && (follower.has_begun() || awaits_target)))
       return ended;
     if (follower.has_begun()) follower.Report(ended);
-    world.Wait(absl::Milliseconds(100));
+    world.Wait(absl::Milliseconds(absl::IsResourceExhausted(ended) ? 1000 : 100));
   }
 }
 

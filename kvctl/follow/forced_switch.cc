@@ -6,14 +6,18 @@
 #include "kvctl/follow/fence.h"
 #include "kvctl/follow/keelson_target.h"
 #include "kvctl/follow/lease_matcher.h"
+#include "kvctl/follow/probe.h"
 
 namespace keelson::kvctl::follow {
 namespace {
 
 // NotFound: another cluster has taken its addresses.
-bool IsLost(const absl::Status& status) { return IsTransient(status) || absl::IsNotFound(status); }
+bool IsLost(const absl::Status& status) {
+  return (IsTransient(status) && !absl::IsResourceExhausted(status)) || absl::IsNotFound(status);
+}
 
 absl::Status CheckSourceIsLost(Side& source, v1::FollowMode mode) {
+  KEELSON_TRY(SourceResponds(source).status());
   const absl::Status status = source.ReadStatus().status();
   if (IsLost(status)) {
     source.world().Say(absl::StrCat("The other cluster is unavailable: ", status.message(), "."));
@@ -62,6 +66,7 @@ absl::Status Promote(Side& source, KeelsonTarget& target) {
 absl::StatusOr<bool> FenceFormerPrimary(Side& source, const Side& target, int64_t forced_at) {
   v1::FollowNote successor = target.AsPeer();
   successor.set_forced_at(forced_at);
+  KEELSON_TRY(SourceResponds(source).status());
   const auto fence = ReadFence(source, target.id());
   if (IsLost(fence.status())) return false;
   KEELSON_TRY(fence.status());
@@ -98,6 +103,7 @@ absl::StatusOr<ForcedSwitch> ForceSwitch(Side& source, Side& target) {
   result.source_revision = std::max(beat.source_revision(), result.last_revision);
   if (beat.reached() > 0) result.complete_until_ms = beat.reached_ms();
   result.revision = after.revision();
+  result.is_source_etcd = source.is_etcd();
   return result;
 }
 

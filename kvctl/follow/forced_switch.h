@@ -17,6 +17,7 @@ struct ForcedSwitch {
   int64_t source_revision = 0;
   int64_t revision = 0;  // of the new primary
   bool is_source_fenced = false;
+  bool is_source_etcd = false;
 };
 
 // Refuses while the source responds. A later call completes an interrupted one, and fences the

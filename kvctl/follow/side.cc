@@ -84,11 +84,13 @@ v1::FollowNote Side::AsPeer() const {
   return note;
 }
 
-// A large request gets the time that a link of 256 kbit/s needs.
+// A large message gets the time that a link of 256 kbit/s needs.
 Pending<std::string> Side::Send(const std::string& method,
-                                const google::protobuf::MessageLite& request) {
+                                const google::protobuf::MessageLite& request,
+                                size_t response_bytes) {
   std::string bytes = request.SerializeAsString();
-  const absl::Duration timeout = timeout_ + absl::Milliseconds(bytes.size() / 32);
+  const absl::Duration timeout =
+      timeout_ + absl::Milliseconds((bytes.size() + response_bytes) / 32);
   return link_->Start(endpoint(), method, std::move(bytes), timeout);
 }
 

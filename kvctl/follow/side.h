@@ -52,21 +52,25 @@ class Side {
   // Describes this cluster to the other one.
   v1::FollowNote AsPeer() const;
 
-  // Tries the members in turn, for the time of the timeout. REQUIRES: a repeat does no harm.
+  // Tries the members in turn, for the time of the timeout. A large request, or a response of about
+  // `response_bytes`, gets more time. REQUIRES: a repeat does no harm.
   template <typename Response>
   absl::StatusOr<Response> Call(const std::string& method,
-                                const google::protobuf::MessageLite& request) {
+                                const google::protobuf::MessageLite& request,
+                                size_t response_bytes = 0) {
     const absl::Duration deadline = world_->Now() + timeout_;
     for (size_t tries = 1;; ++tries) {
-      absl::StatusOr<Response> response = Start<Response>(method, request)();
+      absl::StatusOr<Response> response = Start<Response>(method, request, response_bytes)();
       if (response.ok() || !TryNextMember(response.status(), tries, deadline)) return response;
     }
   }
 
   // Sends the request once.
   template <typename Response>
-  Pending<Response> Start(const std::string& method, const google::protobuf::MessageLite& request) {
-    return [this, at = endpoint(), pending = Send(method, request)]() -> absl::StatusOr<Response> {
+  Pending<Response> Start(const std::string& method, const google::protobuf::MessageLite& request,
+                          size_t response_bytes = 0) {
+    return [this, at = endpoint(),
+            pending = Send(method, request, response_bytes)]() -> absl::StatusOr<Response> {
       const absl::StatusOr<std::string> bytes = pending();
       if (!bytes.ok()) return Blame(bytes.status(), at);
       Response response;
@@ -99,13 +103,14 @@ class Side {
   Link& link() const { return *link_; }
   const std::vector<std::string>& endpoints() const { return endpoints_; }
   const std::string& endpoint() const { return endpoints_[current_]; }
+  absl::Duration timeout() const { return timeout_; }
   // These two are known after the first ReadStatus, or after Expect.
   uint64_t id() const { return id_; }
   bool is_etcd() const { return is_etcd_; }
 
  private:
-  Pending<std::string> Send(const std::string& method,
-                            const google::protobuf::MessageLite& request);
+  Pending<std::string> Send(const std::string& method, const google::protobuf::MessageLite& request,
+                            size_t response_bytes);
   bool TryNextMember(const absl::Status& error, size_t tries, absl::Duration deadline);
   absl::Status Blame(const absl::Status& status, const std::string& endpoint) const;
   absl::StatusOr<v1::FollowStatus> ReadEtcdStatus();

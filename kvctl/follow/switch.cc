@@ -7,75 +7,14 @@
 #include "absl/strings/str_cat.h"
 #include "kvctl/follow/compare.h"
 #include "kvctl/follow/etcd_target.h"
-#include "kvctl/follow/feeder.h"
 #include "kvctl/follow/fence.h"
 #include "kvctl/follow/follower.h"
+#include "kvctl/follow/handover.h"
 #include "kvctl/follow/keelson_target.h"
 #include "kvctl/follow/probe.h"
 
 namespace keelson::kvctl::follow {
 namespace {
-
-using Doubt = UserReader::Doubt;
-
-// The steps that both kinds of target share.
-class Handover {
- public:
-  Handover(Side& source, Target& target, absl::Duration max_pause)
-      : world_(source.world()),
-        source_(source),
-        target_(target),
-        max_pause_(max_pause),
-        users_(source),
-        feeder_(source, users_, target, nullptr) {}
-
-  // Does all that takes long, while the source still serves.
-  absl::Status Prepare() {
-    KEELSON_TRY_VALUE(fence, ReadFence(source_, target_.side().id()));
-    KEELSON_TRY(fence.obstacle);
-    world_.Say("Comparing all keys of the two sides.");
-    KEELSON_TRY(Match(Doubt::kAlways, world_.Now() + max_pause_));
-    const Meanwhile feed = [this, meanwhile = feeder_.meanwhile()] {
-      absl::Status status = meanwhile();
-      return IsTransient(status) ? CheckNotStopped(world_) : status;
-    };
-    KEELSON_TRY(CompareAll(source_, target_.side(), feed).status());
-    return Match(Doubt::kNever, world_.Now() + max_pause_);
-  }
-
-  // Afterwards the target equals the fenced source.
-  absl::StatusOr<FenceState> FenceAndCatchUp(uint64_t attempt, absl::Duration deadline) {
-    absl::StatusOr<FenceState> fence;
-    KEELSON_TRY(Retry(world_, deadline, [&] {
-      fence = RaiseFence(source_, target_.side().AsPeer(), attempt);
-      return fence.status();
-    }));
-    world_.Say("The source is fenced.");
-    KEELSON_TRY(Match(Doubt::kIfQuick, deadline));
-    KEELSON_TRY(Retry(world_, deadline, [this] {
-      return CompareBriefly(source_, target_.side(), target_.revision());
-    }));
-    return fence;
-  }
-
- private:
-  absl::Status Match(Doubt doubt, absl::Duration deadline) {
-    absl::Status status = Retry(world_, deadline, [&] {
-      KEELSON_TRY(feeder_.CatchUp(deadline));
-      return feeder_.MatchLeasesAndUsers(doubt);
-    });
-    if (!absl::IsOutOfRange(status)) return status;
-    return absl::FailedPreconditionError(
-        "the source has compacted revisions that the target lacks; run `kvctl follow` first");
-  }
-
-  World& world_;
-  Side& source_;
-  Target& target_;
-  const absl::Duration max_pause_;
-  UserReader users_;
-  Feeder feeder_;
-};
 
 // Each kind keeps the decision in the log of the side that is Keelson.
 class Switcher {
@@ -102,25 +41,45 @@ class Switcher {
     }
     KEELSON_TRY(CheckFollows(status.record()));
     source_.Expect(note);
-    if (note.equal_at() == 0) {
-      Handover handover(source_, target, options_.max_pause);
-      KEELSON_TRY(NoteClientEndpoints(&note));
-      KEELSON_TRY(UnlessSwitched(target_, status.record().epoch(), handover.Prepare()));
-      BeginPause();
-      KEELSON_TRY(target.Pass(v1::FOLLOW_SWITCHING, note));
-      KEELSON_TRY(handover.FenceAndCatchUp(target.record().epoch(), deadline_).status());
-      note.set_equal_at(target.revision());
-      KEELSON_TRY(target.Pass(v1::FOLLOW_SWITCHING, note, note.equal_at()));
-    } else {
-      BeginPause();
-      KEELSON_TRY(CheckFenceHolds(source_, target_.id(), note.equal_at()));
-    }
+    KEELSON_TRY(note.equal_at() == 0 ? HandOverToKeelson(target, &note) : Resume(target, note));
     result_.revision = note.equal_at();
-    KEELSON_TRY(CutClientsOff(note));
+    KEELSON_TRY(CutClientsOff());
     KEELSON_TRY(Retry(world_, deadline_,
                       [&] { return target.Pass(v1::FOLLOW_PRIMARY, note, note.equal_at()); }));
     EndPause();
     return absl::OkStatus();
+  }
+
+  absl::Status HandOverToKeelson(KeelsonTarget& target, v1::FollowNote* note) {
+    Handover handover(source_, target, options_.max_pause);
+    KEELSON_TRY(NoteClientEndpoints(note));
+    if (source_.is_etcd() && options_.check_etcd) KEELSON_TRY(options_.check_etcd());
+    KEELSON_TRY(UnlessSwitched(target_, target.record().epoch(), handover.Prepare()));
+    ConnectLikeClients(*note);
+    BeginPause();
+    KEELSON_TRY(target.Pass(v1::FOLLOW_SWITCHING, *note));
+    KEELSON_TRY(handover.FenceAndCatchUp(target.record().epoch(), deadline_).status());
+    note->set_equal_at(target.revision());
+    return target.Pass(v1::FOLLOW_SWITCHING, *note, note->equal_at());
+  }
+
+  // An earlier command has found both sides equal, and may have stopped the source.
+  absl::Status Resume(KeelsonTarget& target, const v1::FollowNote& note) {
+    ConnectLikeClients(note);
+    BeginPause();
+    KEELSON_TRY_VALUE(responds, SourceResponds(source_));
+    if (!responds) return absl::OkStatus();
+    const absl::StatusOr<FenceState> fence = ReadFence(source_, target_.id());
+    if (IsTransient(fence.status())) return absl::OkStatus();  // It has no quorum.
+    KEELSON_TRY(fence.status());
+    if (!fence->is_up)
+      return absl::DataLossError("the source accepts writes, so its fence has been removed");
+    const absl::Status probed = ClientProbe(source_, {}).CheckCutOff(note.equal_at());
+    if (!probed.ok() || !source_.is_etcd()) return probed;
+    // A fenced etcd still changes its users.
+    const Meanwhile idle = [this] { return CheckNotStopped(world_); };
+    KEELSON_TRY_VALUE(users, UserReader(source_).Read(idle, UserReader::Doubt::kAlways));
+    return target.SetUsers(users, idle);
   }
 
   // A repeated command must not take the switch from another cluster for its own.
@@ -171,15 +130,19 @@ class Switcher {
         "clients by itself");
   }
 
-  absl::Status CutClientsOff(const v1::FollowNote& note) {
-    KEELSON_TRY(CheckNotStopped(world_));
-    KEELSON_TRY(MoveClients(deadline_ - world_.Now()));
+  void ConnectLikeClients(const v1::FollowNote& note) {
     std::vector<std::string> endpoints = options_.client_endpoints;
     if (endpoints.empty())
       endpoints.assign(note.client_endpoints().begin(), note.client_endpoints().end());
-    // A graceful stop of etcd, or the reload of a balancer, may take a moment.
-    return Retry(world_, std::min(deadline_, world_.Now() + absl::Seconds(10)),
-                 [&] { return CheckCutOff(source_, endpoints, note.equal_at()); });
+    clients_.emplace(source_, std::move(endpoints));
+  }
+
+  absl::Status CutClientsOff() {
+    KEELSON_TRY(CheckNotStopped(world_));
+    KEELSON_TRY(MoveClients(deadline_ - world_.Now()));
+    // A graceful stop of etcd serves its streams for 7 more seconds.
+    return Retry(world_, std::min(deadline_, world_.Now() + absl::Seconds(15)),
+                 [this] { return clients_->CheckCutOff(result_.revision); });
   }
 
   absl::Status MoveClients(absl::Duration timeout) {
@@ -256,6 +219,7 @@ class Switcher {
   Side& target_;
   const SwitchOptions& options_;
   SwitchResult result_;
+  std::optional<ClientProbe> clients_;
   std::optional<absl::Duration> fenced_at_;
   absl::Duration deadline_;
 };

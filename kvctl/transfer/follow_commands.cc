@@ -7,13 +7,13 @@
 #include "absl/strings/str_cat.h"
 #include "base/escape.h"
 #include "base/json.h"
-#include "base/subprocess.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/follow/etcd_target.h"
 #include "kvctl/follow/follower.h"
 #include "kvctl/follow/lease_matcher.h"
 #include "kvctl/transfer/follow_output.h"
 #include "kvctl/transfer/follow_session.h"
+#include "kvctl/transfer/move_command.h"
 #include "kvctl/transfer/save_file.h"
 
 namespace keelson::kvctl {
@@ -109,32 +109,19 @@ ExitCode RunFollowVerify(Invocation& invocation) {
   return kOk;
 }
 
-absl::Status RunMoveCommand(Invocation& invocation, absl::Duration timeout) {
-  const auto pass_on = [&invocation](std::string_view part) {
-    invocation.err() << part;
-    return true;
-  };
-  KEELSON_TRY_VALUE(
-      result, RunSubprocess({"/bin/sh", "-c", invocation.flags().String("move-clients")},
-                            {.on_output = pass_on, .inherit_errors = true, .timeout = timeout}));
-  if (result.end == SubprocessResult::End::kSucceeded) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      result.end == SubprocessResult::End::kKilled
-          ? "the command of --move-clients has exceeded --max-pause"
-          : "the command of --move-clients has failed");
-}
-
-ExitCode RunForcedSwitch(Invocation& invocation, follow::Side& source, follow::Side& target) {
+ExitCode RunForcedSwitch(Invocation& invocation, follow::Side& source, follow::Side& target,
+                         const follow::SwitchOptions& options) {
   FOLLOW_TRY_VALUE(invocation, forced, follow::ForceSwitch(source, target));
   invocation.writer().Show(ForcedSwitchAnswer(forced));
-  if (!invocation.flags().Given("move-clients")) return kOk;
-  const absl::Status moved = RunMoveCommand(invocation, invocation.flags().Duration("max-pause"));
+  if (!options.move_clients) return kOk;
+  const absl::Status moved = options.move_clients(options.max_pause);
   return moved.ok() ? kOk : FollowFailed(invocation, moved);
 }
 
-absl::StatusOr<follow::SwitchOptions> ReadSwitchOptions(Invocation& invocation) {
-  const ParsedFlags& flags = invocation.flags();
-  for (const char* other : {"force", "move-clients", "client-endpoints", "max-pause"}) {
+absl::StatusOr<follow::SwitchOptions> ReadSwitchOptions(const ParsedFlags& flags,
+                                                        FollowSession& session) {
+  for (const char* other :
+       {"force", "move-clients", "client-endpoints", "max-pause", "leave-v2-keys"}) {
     if (flags.Bool("abort") && flags.Given(other))
       return absl::InvalidArgumentError(absl::StrCat("--abort cannot be combined with --", other));
   }
@@ -147,20 +134,22 @@ absl::StatusOr<follow::SwitchOptions> ReadSwitchOptions(Invocation& invocation) 
   options.client_endpoints = std::move(endpoints);
   options.max_pause = flags.Duration("max-pause");
   if (!flags.String("move-clients").empty()) {
-    options.move_clients = [&invocation](absl::Duration timeout) {
-      return RunMoveCommand(invocation, timeout);
+    options.move_clients = [&flags, &session](absl::Duration timeout) {
+      return RunMoveCommand(session, flags.String("move-clients"), timeout);
     };
   }
+  if (!flags.Bool("leave-v2-keys"))
+    options.check_etcd = [&session] { return session.CheckSourceHasNoV2Keys(); };
   return options;
 }
 
 ExitCode RunFollowSwitch(Invocation& invocation) {
-  KVCTL_PARSE_VALUE(invocation, options, ReadSwitchOptions(invocation));
   KVCTL_PARSE_VALUE(invocation, session, FollowSession::Open(invocation));
+  KVCTL_PARSE_VALUE(invocation, options, ReadSwitchOptions(invocation.flags(), *session));
   FOLLOW_TRY_VALUE(invocation, source, session->Source());
-  if (invocation.flags().Bool("force"))
-    return RunForcedSwitch(invocation, *source, session->target());
   session->ListenForSignals();
+  if (invocation.flags().Bool("force"))
+    return RunForcedSwitch(invocation, *source, session->target(), options);
   const follow::SwitchResult result = invocation.flags().Bool("abort")
                                           ? follow::AbortSwitch(*source, session->target())
                                           : follow::Switch(*source, session->target(), options);
@@ -223,6 +212,9 @@ Command FollowSwitchCommand() {
        .value_name = "TIME",
        .help = "undo the switch if the source has been fenced for this long",
        .fallback = "30s"},
+      {.name = "leave-v2-keys",
+       .help = "switch although etcd has keys of the v2 API, which the target does not get",
+       .fallback = "false"},
       {.name = "abort", .help = "undo an interrupted switch", .fallback = "false"},
       {.name = "force",
        .help = "promote the target although the source is lost; its last writes are lost, too",

@@ -182,6 +182,8 @@ Answer ForcedSwitchAnswer(const follow::ForcedSwitch& result) {
                       ? "\nThe former primary is fenced.\n"
                       : "\nThe former primary is not fenced. Keep its clients away from it; if "
                         "it returns, run this command again to fence it.\n");
+  if (result.is_source_fenced && result.is_source_etcd)
+    absl::StrAppend(&plain, "Stop it, because a fenced etcd still renews the former leases.\n");
   return {.plain = std::move(plain), .json = json.Done()};
 }
 

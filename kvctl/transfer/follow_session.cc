@@ -10,6 +10,7 @@
 #include <ostream>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/escape.h"
@@ -18,6 +19,7 @@
 #include "client/keelson/detour.h"
 #include "client/keelson/raw_calls.h"
 #include "kvctl/cli/addresses.h"
+#include "kvctl/cli/http_get.h"
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/settings.h"
 #include "kvctl/transfer/transfer.h"
@@ -146,6 +148,21 @@ absl::StatusOr<follow::Side*> FollowSession::Source() {
   source_.emplace(*this, *source_link_, "the source", endpoints,
                   invocation_.flags().Duration("command-timeout"));
   return &*source_;
+}
+
+absl::Status FollowSession::CheckSourceHasNoV2Keys() const {
+  constexpr int kUnauthorized = 401;  // The v2 API has users of its own, so it is in use.
+  for (const std::string& endpoint : source_->endpoints()) {
+    const auto page = HttpGet(endpoint, "/v2/keys/", source_->timeout(), source_options_.tls);
+    const bool has_keys =
+        page.ok() ? page->status == kUnauthorized || absl::StrContains(page->body, "\"nodes\"")
+                  : absl::IsResourceExhausted(page.status());
+    if (!has_keys) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the source (", endpoint, ") has keys of the v2 API, which the target does not get. Copy ",
+        "them with a v2 client after a switch with --leave-v2-keys"));
+  }
+  return absl::OkStatus();
 }
 
 absl::Duration FollowSession::Now() const {

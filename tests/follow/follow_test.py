@@ -2,12 +2,15 @@
 
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
 import unittest
 
-from sides import Pair, Refused, Side, encoded, until
+from sides import ETCD, Pair, Refused, Side, encoded, until
+
+from servers import V2  # isort: skip
 
 
 def events_from(side, revision, count):
@@ -97,6 +100,23 @@ class FromEtcd(FollowCase):
         self.assertIn("copied again", self.move.log())
         self.assertEqual(self.keelson.pairs(), self.etcd.pairs())
 
+    def test_a_copy_from_an_etcd_that_has_lost_its_last_writes_ends_with_an_error_and_is_not_served(self):
+        self.etcd.put("key", "in the backup")
+        member, backup = self.etcd.members[0], os.path.join(self.etcd.directory, "backup")
+        member.kill()
+        shutil.copytree(member.data_dir, backup)
+        self.etcd.up().put("key", "lost")
+        self.move.follow().await_equal()
+        self.move.kill()
+        member.kill()
+        member.data_dir = backup
+        self.etcd.up()
+        self.etcd.call("kv/compaction", revision=[self.etcd.put("other") for _ in range(3)][-1], physical=True)
+
+        self.assertEqual(self.move.follow().process.wait(30), 1)
+        self.assertIn('the key "key" has another value', self.move.log())
+        self.assertRaisesRegex(Refused, "not the primary", self.keelson.pairs)
+
     def test_a_cluster_that_is_not_empty_is_refused(self):
         self.keelson.put("own")
         self.assert_refused(self.move.run(), "it is not empty")
@@ -132,6 +152,32 @@ class FromEtcd(FollowCase):
         self.move.await_equal()
         self.assert_takes_no_writes(self.keelson)
 
+    def test_a_switch_waits_for_the_streams_of_an_etcd_that_stops_gracefully(self):
+        self.move.follow().await_equal()
+        with subprocess.Popen(["etcdctl", "--endpoints", self.etcd.endpoints(), "lease", "keep-alive", f"{self.etcd.grant(600):x}"],
+                              stdout=subprocess.PIPE) as holder:
+            holder.stdout.readline()
+            done = self.move.run("switch", "--move-clients", f"kill {self.etcd.members[0].process.pid}", "--max-pause", "2s",
+                                 "--command-timeout", "1s")
+            holder.kill()
+        self.assert_refused(done, "still serves open connections", code=5)
+        self.assert_takes_no_writes(self.keelson)
+
+    def test_the_command_of_a_switch_may_leave_a_daemon_behind(self):
+        self.move.follow().await_equal()
+        daemon = f"tail -f /dev/null --pid={self.keelson.members[0].process.pid} 2>/dev/null &"
+        with open(os.path.join(self.keelson.directory, "output"), "w") as output:
+            done = subprocess.run(self.move.command("switch", "--max-pause=5s", "--move-clients", daemon + self.move.stop_source_command()),
+                                  stdout=output, stderr=output, check=False)
+        self.assertEqual(done.returncode, 0)
+
+    def test_the_children_of_a_command_that_takes_too_long_do_not_outlive_the_switch(self):
+        self.move.follow().await_equal()
+        # The child has the output of kvctl, so the run ends only after it.
+        done = self.move.run("switch", "--max-pause=2s", "--move-clients", "(sleep 4; echo outlived >&2); true")
+        self.assert_refused(done, "has exceeded --max-pause")
+        self.assertNotIn("outlived", done.stderr)
+
     def interrupt_a_switch(self):
         self.move.follow().await_equal()
         self.assertEqual(self.move.run("switch", "--move-clients", "kill -KILL $PPID").returncode, -signal.SIGKILL)
@@ -152,6 +198,12 @@ class FromEtcd(FollowCase):
         self.keelson.put("after")
         self.assert_refused(self.move.run("switch", "--abort"), "cannot be aborted")
 
+    def test_an_interrupted_switch_takes_a_user_that_the_fenced_etcd_has_got(self):
+        self.interrupt_a_switch()
+        self.etcd.kvctl("user", "add", "late:secret")
+        self.move.succeed("switch", "--move-clients", self.move.stop_source_command())
+        self.assertEqual(self.keelson.call("auth/user/list").get("users"), ["late"])
+
     def test_a_switch_notices_that_its_fence_was_removed(self):
         self.interrupt_a_switch()
         self.etcd.kvctl("alarm", "disarm")
@@ -161,9 +213,8 @@ class FromEtcd(FollowCase):
         self.move.await_equal()
 
     def test_users_and_their_later_changes_reach_the_target(self):
-        for words in (("user", "add", "root:secret"), ("role", "add", "root"), ("user", "grant-role", "root", "root"), ("auth", "enable")):
-            self.etcd.kvctl(*words)
-        self.etcd.login = self.keelson.login = ("root", "secret")
+        self.etcd.enable_users()
+        self.keelson.login = self.etcd.login
         self.assert_refused(self.move.run(), "pass it with --from-user")
         self.move.flags = ["--from-user", "root:secret"]
         self.move.follow().await_equal()
@@ -177,6 +228,18 @@ class FromEtcd(FollowCase):
         self.keelson.login = ("ann", "second")
         self.keelson.put("app/key")
         self.assertRaisesRegex(Refused, "permission denied", self.keelson.put, "other")
+
+
+class WithV2(FollowCase):
+    def test_a_switch_does_not_leave_the_keys_of_etcds_v2_api_behind_unless_it_is_told_to(self):
+        if "--enable-v2" not in subprocess.run([ETCD, "--help"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False).stdout:
+            self.skipTest("this etcd has no v2 API")
+        etcd = self.side("--enable-v2", is_etcd=True).up()
+        V2(etcd.members[0]).call("PUT", "/service/leader", value="p1")
+        move = self.pair(etcd, self.side().up()).follow()
+        move.await_equal()
+        self.assert_refused(move.run("switch", "--move-clients", move.stop_source_command()), "has keys of the v2 API")
+        move.succeed("switch", "--move-clients", move.stop_source_command(), "--leave-v2-keys")
 
 
 class ToEtcd(FollowCase):

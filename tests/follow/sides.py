@@ -83,6 +83,11 @@ class Side(deploy.Cluster):
             token = self.post("auth/authenticate", {"name": self.login[0], "password": self.login[1]})["token"]
         return self.post(path, body, token)
 
+    def enable_users(self):
+        for words in (("user", "add", "root:secret"), ("role", "add", "root"), ("user", "grant-role", "root", "root"), ("auth", "enable")):
+            self.kvctl(*words)
+        self.login = ("root", "secret")
+
     def put(self, key, value="v", lease=0):
         """Returns the revision."""
         return int(self.call("kv/put", key=encoded(key), value=encoded(value), lease=lease)["header"]["revision"])
@@ -111,6 +116,7 @@ class Pair:
 
     def __init__(self, source, target, *flags):
         self.source, self.target, self.flags = source, target, list(flags)
+        self.source_endpoints, self.target_endpoints = source.endpoints(), target.endpoints()
         self.log_path = os.path.join(target.directory, "follow.log")
         self.process = None
 
@@ -123,8 +129,8 @@ class Pair:
             print(f"kvctl follow has printed:\n{self.log()}", file=sys.stderr)
 
     def command(self, *words):
-        return [os.path.join(self.target.bin, "kvctl"), "--endpoints", self.target.endpoints(), "follow", *words,
-                "--from", self.source.endpoints(), *self.flags]
+        return [os.path.join(self.target.bin, "kvctl"), "--endpoints", self.target_endpoints, "follow", *words,
+                "--from", self.source_endpoints, *self.flags]
 
     def run(self, *words):
         return subprocess.run(self.command(*words), capture_output=True, text=True, check=False, timeout=200)

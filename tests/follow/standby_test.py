@@ -1,6 +1,7 @@
 """A Keelson cluster follows another one, with all three protocols."""
 
 import json
+import os
 import sys
 import unittest
 import urllib.request
@@ -99,10 +100,30 @@ class Standby(FollowCase):
         self.assert_refused(other.run("switch"), "not the primary")
         self.assert_takes_no_writes(other.target)
 
+    def test_a_switch_from_a_cluster_with_hosts_is_refused(self):
+        self.main.put("/keelson/hosts/a/info", "{}")
+        self.link.follow().await_equal()
+        self.assert_refused(self.link.run("switch"), "it has hosts for containers")
+        self.main.put("after")
+
     def test_a_standby_refuses_another_source(self):
         self.link.follow().await_equal()
         self.link.kill()
         self.assert_refused(self.pair(self.side().up(), self.standby).run(), "it belongs to the cluster")
+
+
+class Full(FollowCase):
+    def test_a_standby_at_its_quota_gets_room_from_the_compaction_of_its_source(self):
+        main, standby = self.side().up(), self.side(f"--quota-backend-bytes={8 << 20}").up()
+        link = self.pair(main, standby).follow()
+        link.await_equal()
+        while "database space exceeded" not in link.log():
+            main.put("key", os.urandom(250_000).hex())
+            link.until("the standby has the value, or is full", lambda: standby.revision() == main.revision() or "exceeded" in link.log())
+        main.call("kv/compaction", revision=main.put("key"))
+
+        link.until("the standby has caught up", lambda: standby.revision() == main.revision(), 120)
+        self.assertEqual(standby.pairs(), main.pairs())
 
 
 if __name__ == "__main__":

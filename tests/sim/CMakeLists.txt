@@ -5,8 +5,11 @@ keelson_library(keelson_sim_cluster
 keelson_batches(batches keelson_sim
   early_loss.cc fresh_reader.cc kv_client.cc lease_client.cc liveness.cc log_damage.cc lost_entry.cc main.cc named_writer.cc nemesis.cc network_faults.cc process_faults.cc
   reconfigurer.cc rights_client.cc run_seed.cc stamp_check.cc watch_client.cc wrong_directory.cc zookeeper_requests.cc zookeeper_session.cc)
-add_executable(keelson_sim ${batches})
-target_link_libraries(keelson_sim PRIVATE keelson_sim_cluster)
+keelson_batches(standby_batches keelson_sim_standby
+  standby/commands.cc standby/final_checks.cc standby/kvctl_process.cc standby/lock_client.cc standby/mode_rules.cc
+  standby/run_standby.cc standby/site_faults.cc standby/site_link.cc standby/standby_clients.cc)
+add_executable(keelson_sim ${batches} ${standby_batches})
+target_link_libraries(keelson_sim PRIVATE keelson_sim_cluster kvctl_follow)
 # A campaign runs for hours.
 keelson_jemalloc(keelson_sim)
 set_target_properties(keelson_sim PROPERTIES KEELSON_STATIC_ROCKSDB ON)

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "raft/core.h"
+#include "server/apply/follow.h"
 #include "tests/sim/sim_budget.h"
 #include "tests/sim/thresholds.h"
 
@@ -69,21 +70,35 @@ uint64_t InjectedErrors(SimMember& member) {
   return std::accumulate(errors.begin(), errors.end(), uint64_t{0});
 }
 
+// A forced switch begins a history of its own.
+bool IsForced(SimMember& member) {
+  return member.node().facts().follow().mode == server::FollowMode::kForcing ||
+         member.node().store().revision() > server::kForcedRevisionJump;
+}
+
+std::string NameOf(bool is_second, size_t number) {
+  return absl::StrCat(is_second ? "s" : "m", number);
+}
+
 std::string UrlOf(size_t number) { return absl::StrCat("http://sim:", number); }
 
 }  // namespace
 
-SimCluster::SimCluster(uint64_t seed, size_t members, Stores stores)
-    : world_(seed),
+SimCluster::SimCluster(uint64_t seed, size_t members, Stores stores, SimCluster* first)
+    : is_second_(first != nullptr),
+      own_world_(seed),
+      world_(is_second_ ? first->world_ : own_world_),
       network_(world_),
-      truth_(world_),
+      own_truth_(world_),
+      truth_(is_second_ ? first->truth_ : own_truth_),
       ledger_(truth_, [this](const std::string& what) { Count(what); }),
       options_(SmallOptions(dice())),
       has_budgets_(stores == Stores::kSmall),
       shrinks_thresholds_(stores == Stores::kSmall && seed % 4 != 0) {
   if (stores == Stores::kCalm) Calm(&options_);
+  if (is_second_) options_.initial_cluster_token = "second";
   for (size_t i = 1; i <= members; ++i) {
-    options_.initial_cluster[absl::StrCat("m", i)] = {UrlOf(i)};
+    options_.initial_cluster[NameOf(is_second_, i)] = {UrlOf(i)};
   }
   for (size_t i = 0; i < members; ++i) {
     StartLater(AddMember(options_), dice().Between(Duration(0), milliseconds(50)));
@@ -91,7 +106,7 @@ SimCluster::SimCluster(uint64_t seed, size_t members, Stores stores)
 }
 
 SimMember& SimCluster::AddMember(server::NodeOptions options) {
-  options.name = absl::StrCat("m", members_.size() + 1);
+  options.name = NameOf(is_second_, members_.size() + 1);
   options.data_dir = "/" + options.name;
   options.client_urls = {"http://sim-client:" + options.name};
   members_.push_back(std::make_unique<SimMember>(world_, network_, options, MemberEvents()));
@@ -108,7 +123,7 @@ SimMember& SimCluster::AddSpare() {
   const std::string& token = options.initial_cluster_token;
   options.joined = server::NodeOptions::Joined{server::ClusterIdOf(options.initial_cluster, token),
                                                server::MemberIdOf({UrlOf(number)}, token)};
-  options.initial_cluster[absl::StrCat("m", number)] = {UrlOf(number)};
+  options.initial_cluster[NameOf(is_second_, number)] = {UrlOf(number)};
   SimMember& member = AddMember(std::move(options));
   StartLater(member, Duration(0));
   return member;
@@ -117,7 +132,7 @@ SimMember& SimCluster::AddSpare() {
 SimMember::Events SimCluster::MemberEvents() {
   SimMember::Events events;
   events.on_applied = [this](SimMember& member, std::span<const storage::Change> changes) {
-    truth_.OnApplied(member.name(), changes);
+    TellTruth(member, changes);
     if (on_applied_too) on_applied_too(member, changes);
   };
   events.on_turn = [this](SimMember& member, const raft::StateView& before,
@@ -140,10 +155,22 @@ void SimCluster::Tell(Moment moment, SimMember& member) {
   if (on_moment_) on_moment_(moment, member);
 }
 
+// The copy of a snapshot has only parts of the revisions that its source has compacted.
+void SimCluster::TellTruth(SimMember& member, std::span<const storage::Change> changes) {
+  const server::FollowFacts& follow = member.node().facts().follow();
+  if (follow.mode == server::FollowMode::kCopying || IsForced(member)) return;
+  const int64_t compacted = std::min(member.node().store().compact_revision(), truth_.newest());
+  while (!follow.encoded.empty() && !changes.empty() && changes.front().rev.main <= compacted)
+    changes = changes.subspan(1);
+  truth_.OnApplied(member.name(), changes);
+}
+
 // Whatever age a member tells goes by it: what had been acknowledged by then is here.
 void SimCluster::CheckAnchor(SimMember& member) {
   const std::optional<uint64_t> anchor = member.node().FreshnessAnchor();
   if (member.node().OutOfService()) return;
+  if (is_second_ && member.node().facts().follow().encoded.empty())
+    return;  // It follows nobody yet.
   if (!anchor || std::exchange(anchors_[member.id()], *anchor) == *anchor) return;
   const int64_t acknowledged = truth_.AcknowledgedBy(member.loop().TimeOf(*anchor));
   const int64_t revision = member.node().store().revision();
@@ -290,11 +317,11 @@ void SimCluster::OnEnd(SimMember& member) {
 void SimCluster::NoteStart(SimMember& member) {
   ledger_.OnStart(member.name(), member.node().core());
   // A spilled entry is durable before it is reported, and the process may have ended in between.
-  if (member.node().store().revision() <= truth_.newest()) return;
+  if (member.node().store().revision() <= truth_.newest() || IsForced(member)) return;
   const auto history = member.node().store().View()->History(truth_.newest() + 1).value();
   std::vector<storage::Change> changes;
   if (history->Next({.max_keys = 0, .max_bytes = 0, .max_micros = 0}, &changes).ok())
-    truth_.OnApplied(member.name(), changes);
+    TellTruth(member, changes);
 }
 
 void SimCluster::StartLater(SimMember& member, Duration delay) {
@@ -325,6 +352,7 @@ void SimCluster::StartLater(SimMember& member, Duration delay) {
 }
 
 SimMember& SimCluster::AnyMember() {
+  if (!for_clients_.empty()) return *for_clients_[dice().Below(for_clients_.size())];
   while (true) {
     SimMember& member = *members_[dice().Below(members_.size())];
     if (!member.retired()) return member;

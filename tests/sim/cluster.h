@@ -38,7 +38,10 @@ class SimCluster {
     kSmall,  // all limits are low, so that what is rare in production happens within a minute
     kCalm,   // for who tests what stands on top of them, and wants many seeds
   };
-  SimCluster(uint64_t seed, size_t members, Stores stores = Stores::kSmall);
+  // With `first`, this is a second cluster that shares the world and the truth of that one, and is
+  // meant to follow it. `first` must outlive it.
+  SimCluster(uint64_t seed, size_t members, Stores stores = Stores::kSmall,
+             SimCluster* first = nullptr);
 
   World& world() { return world_; }
   Dice& dice() { return world_.dice(); }
@@ -49,6 +52,8 @@ class SimCluster {
   std::vector<std::unique_ptr<SimMember>>& members() { return members_; }
   // One that is not retired.
   SimMember& AnyMember();
+  // From now on AnyMember chooses among these, which may belong to another cluster.
+  void SendClientsTo(std::vector<SimMember*> members) { for_clients_ = std::move(members); }
   SimMember* Find(raft::NodeId id);
   SimMember* Leader();
   // The members of the committed membership, but those that lost their disk.
@@ -107,6 +112,7 @@ class SimCluster {
   SimMember& AddMember(server::NodeOptions options);
   SimMember::Events MemberEvents();
   void Tell(Moment moment, SimMember& member);
+  void TellTruth(SimMember& member, std::span<const storage::Change> changes);
   void CheckAnchor(SimMember& member);
   void OnTurn(SimMember& member, const raft::StateView& before, const raft::StateView& now);
   void NoteDisk(SimMember& member);
@@ -118,10 +124,13 @@ class SimCluster {
   void OnEnd(SimMember& member);
   void CountDisk(const storage::DiskCounters& disk);
 
-  World world_;
+  const bool is_second_;
+  World own_world_;  // A second cluster does not use it.
+  World& world_;
   SimNetwork network_;
   std::map<std::string, uint64_t> counters_;
-  Truth truth_;
+  Truth own_truth_;  // the same
+  Truth& truth_;
   Ledger ledger_;
   server::NodeOptions options_;
   const bool has_budgets_;
@@ -141,6 +150,7 @@ class SimCluster {
   bool out_of_service_ = false;                         // damaged_member, at its last turn
   Instant leases_timed_since_;
   Instant commits_wait_since_;  // when a leader last committed, or had nothing to commit
+  std::vector<SimMember*> for_clients_;
   std::vector<std::unique_ptr<SimMember>> members_;
 };
 

@@ -35,7 +35,10 @@ void FreshReader::ReadOne() {
         if (*call == nullptr) return;  // given up while the answer was on its way
         etcdserverpb::RangeResponse response;
         response.ParseFromString(bytes);
-        OnAnswer(member, asked, response.header().revision(), (*call)->answer_metadata());
+        const int64_t revision = response.header().revision();
+        if (response.count() != std::ssize(cluster_.truth().RangeAt("k", "l", revision)))
+          cluster_.truth().Violated(absl::StrCat(member.name(), " miscounts revision ", revision));
+        OnAnswer(member, asked, revision, (*call)->answer_metadata());
       },
       [this, call](const absl::Status& status) {
         call->reset();

@@ -11,6 +11,8 @@ seeds=${2:-1000}
 # Only the runs of tests/hosts/run_data.cc can meet these, so their search begins in its range.
 data_mutants=(TRASH_ENTRY_NOT_SYNCED TRASH_EXPIRES_AT_ONCE MIRROR_SKIPS_TRASH RESTORE_SKIPS_TRASH
   UNDELETION_NOT_RESUMED CONVERSION_SKIPS_LAST_PASS RESTORE_EXCHANGES_TWICE UNSYNCED_FETCH_TRUSTED)
+# These need two clusters.
+standby_mutants=(FENCE_ADMITS_WRITES FENCE_RENEWS_LEASES)
 if [[ $sim == *hosts* ]]; then
   mutants=(LOCK_NOT_TAKEN GUARD_TOO_LATE STOPPED_RUNS_ON OLD_STATES_STAY UNKNOWN_IS_UNWANTED
     FORGOTTEN_IS_UNWANTED LEFTOVERS_STAY EVENTS_ALONE OLD_RELEASE_COUNTS SECOND_OF_SLOT_STAYS
@@ -34,11 +36,13 @@ else
     DAMAGED_ENTRIES_CUT ONE_DENIAL_DROPS_ENTRY LOST_STORE_SERVES REPAIR_SKIPS_LOG
     ZK_EXPIRY_DELETES_BLINDLY ZK_OLD_CONNECTION_WRITES ZK_FAILED_MULTI_STAYS ZK_CUT_OFF_RESPONDS
     ZK_EXPIRY_BY_LOCAL_STATE ZK_UNKNOWN_IS_FAILED ZK_READ_SEES_LATER_WRITE ZK_RESPONSE_BEFORE_EVENT
-    ZK_WATCHES_SURVIVE_SNAPSHOT)
+    ZK_WATCHES_SURVIVE_SNAPSHOT "${standby_mutants[@]}")
 fi
 # These bugs must break their own rule. Any other rule would have caught them by accident.
 declare -A own_rules=(
   [ZK_WATCHES_SURVIVE_SNAPSHOT]='the ZooKeeper client'
+  [FENCE_ADMITS_WRITES]='a fenced cluster has applied a write'
+  [FENCE_RENEWS_LEASES]='has renewed a lease in the mode FOLLOW_FENCED'
   [IMAGE_VOLUMES_TIE_NOTHING]='is placed away from the data of'
   [SWITCH_BEFORE_LAST_PASS]='finds .* of the .* writes'
   [TRASH_ENTRY_NOT_SYNCED]='neither in a copy nor in the trash'
@@ -63,14 +67,15 @@ trap 'rm -rf "$dir"' EXIT
 
 # try MUTANT: writes its row of the table.
 try() {
-  local mutant=$1 log=$dir/$1.log begin=$SECONDS code seed=0 rule
+  local mutant=$1 log=$dir/$1.log begin=$SECONDS code seed=0 rule mode=()
+  [[ " ${standby_mutants[*]} " != *" $mutant "* ]] || mode=(--standby)
   [[ " ${data_mutants[*]} " != *" $mutant "* ]] || seed=3000000
   local last=$((seed + seeds))
   # If another rule breaks first, the search continues with the next seed.
   while true; do
     code=0
     # One job runs the seeds in order and ends at the first that fails, naming it.
-    KEELSON_MUTANT=$mutant "$sim" --first $((seed + 1)) --seeds $((last - seed)) --jobs 1 \
+    KEELSON_MUTANT=$mutant "$sim" "${mode[@]}" --first $((seed + 1)) --seeds $((last - seed)) --jobs 1 \
       >"$log" 2>&1 || code=$?
     rule=$(grep -a -m1 -E '^(violation at |[^ ]+:[0-9]+: check failed: )' "$log" |
       tr -cd '[:print:]\n' | grep -v -E '^([^ ]*/)?tests/' | sed -E 's|^[^ ]*/(\w+/[^ /]+: check failed)|\1|')

@@ -140,7 +140,7 @@ class Switcher {
   absl::Status CutClientsOff() {
     KEELSON_TRY(CheckNotStopped(world_));
     KEELSON_TRY(MoveClients(deadline_ - world_.Now()));
-    // A graceful stop of etcd serves its streams for 7 more seconds.
+    // A graceful stop of etcd, or the reload of a balancer, may take some seconds.
     return Retry(world_, std::min(deadline_, world_.Now() + absl::Seconds(15)),
                  [this] { return clients_->CheckCutOff(result_.revision); });
   }

@@ -10,7 +10,7 @@ import unittest
 
 from sides import ETCD, Pair, Refused, Side, encoded, until
 
-from servers import V2  # isort: skip
+from servers import V2, free_ports  # isort: skip
 
 
 def events_from(side, revision, count):
@@ -152,15 +152,17 @@ class FromEtcd(FollowCase):
         self.move.await_equal()
         self.assert_takes_no_writes(self.keelson)
 
-    def test_a_switch_waits_for_the_streams_of_an_etcd_that_stops_gracefully(self):
+    def test_a_switch_is_undone_while_a_balancer_that_drains_still_serves_its_streams(self):
+        endpoint, config = f"127.0.0.1:{free_ports(1)[0]}", os.path.join(self.etcd.directory, "haproxy.cfg")
+        with open(config, "w") as file:
+            file.write(f"listen store\n mode http\n bind {endpoint} proto h2\n server etcd {self.etcd.endpoints()} proto h2\n"
+                       " timeout connect 5s\n timeout client 1h\n timeout server 1h\n")
+        balancer = self.enterContext(subprocess.Popen([shutil.which("haproxy") or "/usr/sbin/haproxy", "-q", "-db", "-f", config]))
+        self.addCleanup(balancer.kill)
         self.move.follow().await_equal()
-        with subprocess.Popen(["etcdctl", "--endpoints", self.etcd.endpoints(), "lease", "keep-alive", f"{self.etcd.grant(600):x}"],
-                              stdout=subprocess.PIPE) as holder:
-            holder.stdout.readline()
-            done = self.move.run("switch", "--move-clients", f"kill {self.etcd.members[0].process.pid}", "--max-pause", "2s",
-                                 "--command-timeout", "1s")
-            holder.kill()
-        self.assert_refused(done, "still serves open connections", code=5)
+        # After the signal, a call makes HAProxy send GOAWAY, and the next call is refused.
+        done = self.move.run("switch", "--move-clients", f"kill -USR1 {balancer.pid}", "--client-endpoints", endpoint, "--max-pause", "3s")
+        self.assert_refused(done, "still serves open connections")
         self.assert_takes_no_writes(self.keelson)
 
     def test_the_command_of_a_switch_may_leave_a_daemon_behind(self):

@@ -13,12 +13,13 @@ import subprocess
 import sys
 import threading
 
+import move_programs
 import programs
 import protocol_programs
 from members import PASSWORD, Members
 
 VERBS = ("kill", "stop", "start", "start-next", "join", "await-end", "finalize")
-PROGRAMS = programs.PROGRAMS + protocol_programs.PROGRAMS
+PROGRAMS = programs.PROGRAMS + protocol_programs.PROGRAMS + move_programs.PROGRAMS
 
 
 class Results:
@@ -62,6 +63,7 @@ def converse(process, members, program, results):
 
 def run_program(program, command, members, results, errors_path, options):
     environment = {**program.environment(), "SERVER": members.server,
+                   "LOGS": os.path.dirname(errors_path),
                    "TLS_FILES": options.certificates or "",
                    "AUTH_USER": program.user if options.auth else "", "AUTH_PASSWORD": PASSWORD,
                    "ZOOKEEPER": ",".join(members.zookeeper),

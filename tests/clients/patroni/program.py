@@ -44,8 +44,8 @@ def user_settings():
 class Postgres:
     """One PostgreSQL server and the Patroni that keeps it."""
 
-    def __init__(self, directory, name, ports):
-        self.directory, self.name = directory, name
+    def __init__(self, directory, name, ports, store):
+        self.directory, self.name, self.store = directory, name, store
         self.port, self.rest_port = ports
         self.process = None
         self.config = os.path.join(directory, name + ".json")
@@ -56,7 +56,7 @@ class Postgres:
         return {
             "scope": "keelson", "name": self.name,
             "restapi": {"listen": f"127.0.0.1:{self.rest_port}"},
-            STORE: {"hosts": HOSTS, **tls_settings(), **user_settings()},
+            STORE: self.store,
             "bootstrap": {
                 "dcs": {"ttl": TTL, "loop_wait": 2, "retry_timeout": 5, "synchronous_mode": True,
                         "postgresql": {"use_pg_rewind": True,
@@ -122,9 +122,10 @@ class Postgres:
 
 
 class Pair:
-    def __init__(self, directory):
+    def __init__(self, directory, store):
         ports = free_ports(4)
-        self.servers = [Postgres(directory, "p1", ports[:2]), Postgres(directory, "p2", ports[2:])]
+        self.servers = [Postgres(directory, "p1", ports[:2], store),
+                        Postgres(directory, "p2", ports[2:], store)]
 
     def roles(self):
         """(primary, its synchronous standby), once there are both."""
@@ -186,20 +187,27 @@ def fail_over(pair):
     return f"the standby led after {took:.1f} s (ttl {TTL} s)"
 
 
-def main():
+@contextlib.contextmanager
+def two_servers(store):
+    """Yields servers that have not been started yet. `store` is Patroni's section for the store."""
     directory = tempfile.mkdtemp(prefix="keelson-patroni-")
     if os.geteuid() == 0:
         shutil.chown(directory, "postgres", "postgres")
-    pair = Pair(directory)
+    pair = Pair(directory, store)
     try:
-        run_scenarios([("start", lambda: start(pair)), ("switchover", lambda: switch_over(pair)),
-                       ("failover", lambda: fail_over(pair))], chained=True)
+        yield pair
     finally:
         for server in pair.servers:
             server.stop()
             with open(os.path.join(directory, server.name + ".log"), errors="replace") as log:
                 print(f"--- {server.name}\n{log.read()[-20000:]}", file=sys.stderr)
         shutil.rmtree(directory, ignore_errors=True)
+
+
+def main():
+    with two_servers({"hosts": HOSTS, **tls_settings(), **user_settings()}) as pair:
+        run_scenarios([("start", lambda: start(pair)), ("switchover", lambda: switch_over(pair)),
+                       ("failover", lambda: fail_over(pair))], chained=True)
 
 
 if __name__ == "__main__":

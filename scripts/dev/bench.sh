@@ -58,6 +58,7 @@ cmd_bench() {
   [ "${1:-}" != --repair ] || exec python3 bench/repair_time.py "${@:2}"
   [ "${1:-}" != --greedy ] || exec python3 bench/greedy.py "${@:2}"
   [ "${1:-}" != --lock-history ] || exec python3 bench/lock_history.py "${@:2}"
+  [ "${1:-}" != --follow ] || exec python3 -u bench/follow.py "${@:2}"
   [[ ! $* =~ --instructions|--counts ]] || need valgrind
   [ "${1:-}" != --counts ] || exec python3 bench/counts.py "${@:2}"
   [ "${1:-}" != --put-cpu ] || exec python3 bench/put_cpu.py "${@:2}"

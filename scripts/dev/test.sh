@@ -29,15 +29,16 @@ run_ctest() {
 
 test_fast() { need zsh fish rsync restic openssh-client; build release --target fast_tests; run_ctest release fast; }
 # They wait more than they compute.
-test_servers() { need_peers; need_browser; need python3-kazoo curl zstd restic openssh-client openssl iproute2 nftables iptables python3-dnspython; build release --target process_tests; run_ctest release process -j 3; }
+test_servers() { need_peers; need_browser; need python3-kazoo haproxy curl zstd restic openssh-client openssl iproute2 nftables iptables python3-dnspython; build release --target process_tests; run_ctest release process -j 3; }
 test_versions() { need openssh-client iproute2 nftables iptables python3-dnspython; build release --target rsync_test restic_test net_process; python3 -B tests/versions.py build/release/bin "$@"; }
 test_etcd() { need_peers; build release --target etcd_tests; run_ctest release etcd -j 2; }
+test_switches() { need_peers; python3 -B tests/follow/switches_test.py build/release/bin 50; }
 test_process() { test_servers; test_etcd; }
 test_outside() { need zstd make; build release --target outside_tests; run_ctest release outside "$@"; }
-test_sim() { test_raft_bugs; run_sim --ci; run_hosts_sim --ci; }
+test_sim() { test_raft_bugs; run_sim --ci; run_sim --standby --ci; run_hosts_sim --ci; }
 test_raft_bugs() { build release --target mutant_tests; run_ctest release mutant; }
 
-# start_seeds STORE_OPTIONS HOSTS_OPTIONS: the simulators use the processor time that the next parts
+# start_seeds STORE_OPTIONS OTHER_OPTIONS: the simulators use the processor time that the next parts
 # leave. They also run seeds that derive from the commit, so that each commit tries new ones.
 # await_seeds reports their result.
 readonly seeds=build/seeds
@@ -49,7 +50,7 @@ start_seeds() {
   local fresh="--first $((0x${commit:0:7} + 100000)) --seeds"
   # A job in the background would ignore Ctrl-C.
   env --default-signal=INT chrt --idle 0 sh -ec \
-    "$store $1; $store $fresh 50; $hosts $2; $hosts $fresh 25; touch $seeds.passed" \
+    "$store $1; $store $fresh 50; $store --standby $2; $hosts $2; $hosts $fresh 25; touch $seeds.passed" \
     >$seeds.log 2>&1 &
   seeds_job=$!
 }
@@ -81,7 +82,7 @@ test_containers() { (cmd_containers "$@"); }
 
 # Toolchains of other languages are not installed: what lacks its own is skipped, and says so.
 test_clients() {
-  need postgresql prometheus python3-venv busybox-static \
+  need postgresql prometheus python3-venv busybox-static haproxy openssl \
     python3-etcd python3-openssl golang-github-docker-libkv-dev golang-etcd-server-dev
   ! is_debian_12 || need clickhouse-server python3-nose  # Debian 13 has neither.
   need_peers
@@ -147,6 +148,7 @@ cmd_sim() {
         return
       fi
       run_hosts_sim "${@:---ci}" ;;
+    --standby) shift; run_sim --standby "${@:---ci}" ;;
     *) run_sim "${@:---ci}" ;;
   esac
 }
@@ -175,7 +177,7 @@ part() {
   summary+=("$(printf '%-28s %5d s  %s' "$name" $((SECONDS - begin)) "$result")")
 }
 
-# test_usual STORE_OPTIONS HOSTS_OPTIONS: leaves the simulators running.
+# test_usual STORE_OPTIONS OTHER_OPTIONS: leaves the simulators running.
 test_usual() {
   max_edited_sources=0  # As in CI: two sources of a batch may define the same name.
   need lld
@@ -220,6 +222,7 @@ test_long() {
   part 'versions of programs' test_versions
   part 'Helm chart' test_kubernetes
   part 'upgrade and rollback' python3 tests/released/rollback_test.py build/release/bin
+  part '50 switches' test_switches
   part 'packages and manual' cmd_package --test
   part 'library by FetchContent' test_outside -R fetch_content
   part 'clients of other languages' test_clients

@@ -101,7 +101,7 @@ def full_load(options: Options) -> tuple[str, ...]:
 def resume_under_load(pair: Any, options: Options) -> None:
     """The watch then begins in the past, and etcd serves such a watch more slowly."""
     pair.kill()
-    with puts(pair.source, *full_load(options)) as load:
+    with puts(pair.source, *FULL_LOAD, "--warmup", "1", "--duration", str(3 * options.seconds)) as load:
         time.sleep(OUTAGE_SECONDS)
         pair.follow()
         lags = [(seconds, lag_of(pair)) for seconds in ticks(load)]

@@ -29,7 +29,8 @@ if(KEELSON_WITH_GRPC)
     DEPS keelson_client keelson_command_line keelson_point_in_time keelson_record_file keelson_registry keelson_status keelson_subprocess keelson_version keelson_worker_pool
       OpenSSL::SSL PkgConfig::CURL resolv)
   keelson_library(kvctl_following
-    SRCS transfer/follow_commands.cc transfer/follow_output.cc transfer/follow_session.cc transfer/move_command.cc
+    SRCS transfer/follow_commands.cc transfer/follow_output.cc transfer/follow_protocols.cc transfer/follow_session.cc
+         transfer/move_command.cc
     DEPS kvctl_store kvctl_follow)
   keelson_library(kvctl_compose
     SRCS

@@ -112,7 +112,9 @@ ExitCode RunCommand(const Command& command, const ParsedFlags& flags,
       .colour = environment.out_is_terminal && environment.variables.count("NO_COLOR") == 0,
       .width = environment.out_width};
   const auto writer = MakeWriter(FormatOf(flags, command), options, *environment.out);
-  Invocation invocation(environment, flags, {.client = **client, .endpoints = *endpoints}, *writer);
+  Invocation invocation(environment, flags,
+                        {.client = **client, .endpoints = *endpoints, .password = who.password},
+                        *writer);
   return command.run(invocation);
 }
 

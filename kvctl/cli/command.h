@@ -49,6 +49,7 @@ struct Environment {
 struct Connection {
   client::Client& client;
   std::vector<std::string> endpoints;
+  std::string password = {};  // of the client's user, also if it was typed
 };
 
 // One run of a command. The client connects when first used.
@@ -67,6 +68,7 @@ class Invocation {
   absl::StatusOr<std::vector<std::string>> TakeProgram() { return flags_.TakeProgram(); }
   client::Client& client() const { return connection_.client; }
   const std::vector<std::string>& endpoints() const { return connection_.endpoints; }
+  const std::string& password() const { return connection_.password; }
   Writer& writer() const { return writer_; }
   std::istream& in() const { return *environment_.in; }
   std::ostream& out() const { return *environment_.out; }

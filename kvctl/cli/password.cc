@@ -101,9 +101,10 @@ absl::StatusOr<Credentials> CredentialsOf(const ParsedFlags& flags, const Creden
   if (given || !password.empty()) return Credentials{.user = user, .password = password};
   const auto typed = Ask(absl::StrCat("Password of ", user), environment);
   if (typed) return Credentials{.user = user, .password = *typed};
-  return absl::InvalidArgumentError(absl::StrCat(
-      "--", names.user, " ", user,
-      " has no password: type it on a terminal, or set KVCTL_PASSWORD or one in the profile"));
+  return absl::InvalidArgumentError(
+      absl::StrCat("--", names.user, " ", user, " has no password: type it on a terminal, or ",
+                   names.password == "password" ? "set KVCTL_PASSWORD or one in the profile"
+                                                : "pass it as a line of the standard input"));
 }
 
 absl::StatusOr<std::string> AskNewPassword(const std::string& user,

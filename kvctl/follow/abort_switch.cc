@@ -6,11 +6,12 @@
 namespace keelson::kvctl::follow {
 namespace {
 
-absl::Status TooLateToAbort(SwitchResult* result) {
+absl::Status TooLateToAbort(const v1::FollowNote& note, SwitchResult* result) {
+  result->revision = note.equal_at();
   result->writable = Writable::kTarget;
   return absl::FailedPreconditionError(
-      "the switch is complete, and cannot be aborted. To return, let the former source follow the "
-      "target, and switch again");
+      "the switch is complete, and cannot be aborted. To return, let a new etcd or a former "
+      "Keelson cluster follow the target, and switch again");
 }
 
 // An interrupted command may have left a request for a fence on its way. A new epoch stops it. A
@@ -25,7 +26,7 @@ absl::Status RenewEpoch(Side& primary, v1::FollowRecord* record) {
 absl::Status AbortAtKeelson(Side& source, Side& target, v1::FollowRecord record,
                             SwitchResult* result) {
   if (record.mode() == v1::FOLLOW_PRIMARY && record.note().peer_id() != 0)
-    return TooLateToAbort(result);
+    return TooLateToAbort(record.note(), result);
   if (record.mode() != v1::FOLLOW_SWITCHING && record.mode() != v1::FOLLOW_FOLLOWING) {
     return target.Blame(absl::FailedPreconditionError(
         "no switch to this cluster has begun. --endpoints names the target of the switch"));
@@ -48,7 +49,7 @@ absl::Status AbortAtKeelson(Side& source, Side& target, v1::FollowRecord record,
 absl::Status AbortAtSource(Side& source, const v1::FollowStatus& status, SwitchResult* result) {
   v1::FollowRecord record = status.record();
   if (record.mode() == v1::FOLLOW_FENCED && record.note().equal_at() != 0)
-    return TooLateToAbort(result);
+    return TooLateToAbort(record.note(), result);
   result->writable = Writable::kUnknown;
   KEELSON_TRY(record.mode() == v1::FOLLOW_FENCED ? source.Pass(&record, v1::FOLLOW_PRIMARY, {})
                                                  : RenewEpoch(source, &record));
@@ -77,6 +78,12 @@ absl::Status Abort(Side& source, Side& target, SwitchResult* result) {
 SwitchResult AbortSwitch(Side& source, Side& target) {
   SwitchResult result;
   result.status = Abort(source, target, &result);
+  if (!absl::IsAborted(result.status)) return result;
+  // The other command may have completed the switch.
+  const auto now = (target.is_etcd() ? source : target).ReadStatus();
+  const v1::FollowMode decided = target.is_etcd() ? v1::FOLLOW_FENCED : v1::FOLLOW_PRIMARY;
+  if (now.ok() && now->record().mode() == decided && now->record().note().equal_at() != 0)
+    result.status = TooLateToAbort(now->record().note(), &result);
   return result;
 }
 

@@ -10,6 +10,7 @@
 #include "kvctl/follow/copy.h"
 #include "kvctl/follow/etcd_target.h"
 #include "kvctl/follow/feeder.h"
+#include "kvctl/follow/fence.h"
 #include "kvctl/follow/keelson_target.h"
 
 namespace keelson::kvctl::follow {
@@ -43,7 +44,9 @@ class Follower {
  private:
   absl::Status AttemptKeelson(const v1::FollowStatus& status) {
     const v1::FollowRecord& record = status.record();
-    if (record.mode() == v1::FOLLOW_PRIMARY && has_begun_) return absl::OkStatus();
+    // A supervisor may start the command again after the switch.
+    if (record.mode() == v1::FOLLOW_PRIMARY && (has_begun_ || source_.IsNamedIn(record.note())))
+      return absl::OkStatus();
     const bool is_switching =
         record.mode() == v1::FOLLOW_SWITCHING || record.mode() == v1::FOLLOW_FORCING;
     has_begun_ = has_begun_ || is_switching;
@@ -92,7 +95,9 @@ class Follower {
 
   absl::Status Refusal(const std::string& why) const {
     return target_.Blame(absl::FailedPreconditionError(
-        absl::StrCat(why, ". Start a new cluster with empty data directories")));
+        absl::StrCat(why,
+                     ". Check that --endpoints names the target, and --from the source; a new "
+                     "target needs empty data directories")));
   }
 
   absl::Status CopyAndFeed(KeelsonTarget& target) {
@@ -110,9 +115,8 @@ class Follower {
     KEELSON_TRY(CheckPair(source_, target_));
     KEELSON_TRY_VALUE(origin, source_.ReadStatus());
     const v1::FollowNote& note = origin.record().note();
-    if (has_begun_ && origin.record().mode() != v1::FOLLOW_PRIMARY &&
-        note.peer_id() == target_.id() &&
-        (note.equal_at() != 0 || origin.record().mode() != v1::FOLLOW_FENCED)) {
+    if (origin.record().mode() != v1::FOLLOW_PRIMARY && note.peer_id() == target_.id() &&
+        (origin.record().mode() == v1::FOLLOW_FENCED ? note.equal_at() != 0 : has_begun_)) {
       return absl::OkStatus();
     }
     KEELSON_TRY(CheckSourceIsPrimary(source_, origin, target_));
@@ -135,6 +139,12 @@ class Follower {
   absl::Status CheckIsRestored(const v1::FollowStatus& origin) {
     if (has_begun_) return absl::OkStatus();
     KEELSON_TRY_VALUE(status, target_.ReadStatus());
+    KEELSON_TRY_VALUE(fence, ReadFence(target_, source_.id()));
+    if (fence.is_up) {
+      return target_.Blame(absl::FailedPreconditionError(
+          "it is the fenced etcd of an earlier switch, which cannot follow. Restore a new etcd; "
+          "--save-snapshot saves its snapshot"));
+    }
     const absl::Status equal = CompareBriefly(source_, target_, status.revision());
     const bool is_empty = status.revision() == 1 && origin.revision() > 1;
     if (!is_empty && (equal.ok() || IsTransient(equal))) return equal;

@@ -1,5 +1,7 @@
 #include "kvctl/follow/side.h"
 
+#include <algorithm>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
@@ -74,6 +76,10 @@ absl::StatusOr<v1::FollowStatus> Side::ReadEtcdStatus() {
 void Side::Expect(const v1::FollowNote& note) {
   id_ = note.peer_id();
   is_etcd_ = note.peer_is_etcd();
+}
+
+bool Side::IsNamedIn(const v1::FollowNote& note) const {
+  return std::ranges::find_first_of(endpoints_, note.peer_endpoints()) != endpoints_.end();
 }
 
 v1::FollowNote Side::AsPeer() const {

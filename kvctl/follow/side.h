@@ -49,6 +49,8 @@ class Side {
   absl::StatusOr<etcdserverpb::ResponseHeader> ReadHeader();
   // Identifies the cluster as the peer that `note` describes, without asking it.
   void Expect(const v1::FollowNote& note);
+  // Whether the note has one of this cluster's endpoints.
+  bool IsNamedIn(const v1::FollowNote& note) const;
   // Describes this cluster to the other one.
   v1::FollowNote AsPeer() const;
 

@@ -53,7 +53,7 @@ class Switcher {
   absl::Status HandOverToKeelson(KeelsonTarget& target, v1::FollowNote* note) {
     Handover handover(source_, target, options_.max_pause);
     KEELSON_TRY(NoteClientEndpoints(note));
-    if (source_.is_etcd() && options_.check_etcd) KEELSON_TRY(options_.check_etcd());
+    if (options_.check_protocols) KEELSON_TRY(options_.check_protocols(source_));
     KEELSON_TRY(UnlessSwitched(target_, target.record().epoch(), handover.Prepare()));
     ConnectLikeClients(*note);
     BeginPause();
@@ -84,10 +84,7 @@ class Switcher {
 
   // A repeated command must not take the switch from another cluster for its own.
   absl::Status CheckSwitchedBefore(const v1::FollowNote& note) {
-    const bool is_noted = std::ranges::any_of(source_.endpoints(), [&](const std::string& one) {
-      return std::ranges::count(note.peer_endpoints(), one) > 0;
-    });
-    if (!is_noted) return CheckFollows({});
+    if (!source_.IsNamedIn(note)) return CheckFollows({});
     result_.revision = note.equal_at();
     result_.writable = Writable::kTarget;
     return absl::OkStatus();
@@ -105,6 +102,8 @@ class Switcher {
         return refusal("it is still being copied; wait until `kvctl follow` has caught up");
       case v1::FOLLOW_FORCING:
         return refusal("a forced switch was interrupted; complete it with --force");
+      case v1::FOLLOW_FENCED:
+        return refusal("it is a former primary; let it follow its successor with `kvctl follow`");
       default:
         return refusal("it follows no cluster. --endpoints names the cluster to switch to");
     }
@@ -166,6 +165,7 @@ class Switcher {
   }
 
   absl::Status HandOverToEtcd() {
+    if (options_.check_protocols) KEELSON_TRY(options_.check_protocols(source_));
     KEELSON_TRY_VALUE(before, target_.ReadStatus());
     KEELSON_TRY(CompareBriefly(source_, target_, before.revision()));
     EtcdKeeper keeper(target_, /*is_of_switch=*/true);
@@ -207,7 +207,8 @@ class Switcher {
     world_.Say("The switch has failed, and is being undone.");
     const SwitchResult undone = AbortSwitch(source_, target_);
     if (undone.writable != Writable::kUnchanged) result_.writable = undone.writable;
-    // Only the response to the promotion was lost.
+    if (undone.writable == Writable::kTarget) result_.revision = undone.revision;
+    // The response to the promotion was lost, or another command has completed the switch.
     if (undone.writable == Writable::kTarget && !target_.is_etcd())
       result_.status = absl::OkStatus();
     if (result_.writable == Writable::kUnknown)

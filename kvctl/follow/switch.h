@@ -14,8 +14,8 @@ namespace keelson::kvctl::follow {
 struct SwitchOptions {
   // Runs the user's command, for at most that long. Null: there is none.
   std::function<absl::Status(absl::Duration timeout)> move_clients = {};
-  // Refuses an etcd for what its gRPC API does not show. May be null.
-  std::function<absl::Status()> check_etcd = {};
+  // Refuses a source whose other protocols the target would not serve. May be null.
+  std::function<absl::Status(const Side& source)> check_protocols = {};
   std::vector<std::string> client_endpoints = {};
   // After this time with a fenced source, the switch is undone.
   absl::Duration max_pause = absl::Seconds(30);

@@ -5,20 +5,6 @@
 #include "absl/strings/str_cat.h"
 
 namespace keelson::kvctl {
-namespace {
-
-struct OptionalProtocol {
-  const char* name;
-  const char* metric;
-  const char* flag;
-};
-
-constexpr OptionalProtocol kOptionalProtocols[] = {
-    {"ZooKeeper's protocol", "keelson_zookeeper_enabled", "--listen-zookeeper-urls"},
-    {"the v2 API", "keelson_v2_enabled", "--enable-v2"},
-};
-
-}  // namespace
 
 std::vector<Finding> DiagnoseProtocols(const std::vector<MemberFacts>& members) {
   const auto first_with = [&members](const char* metric) {

@@ -8,10 +8,12 @@
 #include "base/escape.h"
 #include "base/json.h"
 #include "kvctl/cli/addresses.h"
+#include "kvctl/cli/settings.h"
 #include "kvctl/follow/etcd_target.h"
 #include "kvctl/follow/follower.h"
 #include "kvctl/follow/lease_matcher.h"
 #include "kvctl/transfer/follow_output.h"
+#include "kvctl/transfer/follow_protocols.h"
 #include "kvctl/transfer/follow_session.h"
 #include "kvctl/transfer/move_command.h"
 #include "kvctl/transfer/save_file.h"
@@ -60,7 +62,8 @@ absl::Status SaveSnapshotForEtcd(FollowSession& session, follow::Side& source,
   session.Say(absl::StrCat("The snapshot is in ", path,
                            ". Restore each member of etcd from it with `etcdutl snapshot restore`, "
                            "and start them with ",
-                           follow::kEtcdLimitFlags, ". This command waits for them."));
+                           follow::kEtcdLimitFlags,
+                           ", unless they run already. This command waits for them."));
   return absl::OkStatus();
 }
 
@@ -120,8 +123,7 @@ ExitCode RunForcedSwitch(Invocation& invocation, follow::Side& source, follow::S
 
 absl::StatusOr<follow::SwitchOptions> ReadSwitchOptions(const ParsedFlags& flags,
                                                         FollowSession& session) {
-  for (const char* other :
-       {"force", "move-clients", "client-endpoints", "max-pause", "leave-v2-keys"}) {
+  for (const char* other : {"force", "move-clients", "client-endpoints", "max-pause", "v3-only"}) {
     if (flags.Bool("abort") && flags.Given(other))
       return absl::InvalidArgumentError(absl::StrCat("--abort cannot be combined with --", other));
   }
@@ -138,8 +140,12 @@ absl::StatusOr<follow::SwitchOptions> ReadSwitchOptions(const ParsedFlags& flags
       return RunMoveCommand(session, flags.String("move-clients"), timeout);
     };
   }
-  if (!flags.Bool("leave-v2-keys"))
-    options.check_etcd = [&session] { return session.CheckSourceHasNoV2Keys(); };
+  if (!flags.Bool("v3-only")) {
+    options.check_protocols = [&flags, &session](const follow::Side& source) {
+      return CheckTargetHasAllProtocols(source, session.source_tls(), session.target(),
+                                        TlsOf(flags));
+    };
+  }
   return options;
 }
 
@@ -212,8 +218,8 @@ Command FollowSwitchCommand() {
        .value_name = "TIME",
        .help = "undo the switch if the source has been fenced for this long",
        .fallback = "30s"},
-      {.name = "leave-v2-keys",
-       .help = "switch although etcd has keys of the v2 API, which the target does not get",
+      {.name = "v3-only",
+       .help = "switch although the target lacks the source's v2 keys or ZooKeeper port",
        .fallback = "false"},
       {.name = "abort", .help = "undo an interrupted switch", .fallback = "false"},
       {.name = "force",

@@ -74,11 +74,15 @@ const char* AdviceOnMode(const v1::FollowRecord& record, int64_t lag_ms) {
       return "A switch is in progress. If it was interrupted, `kvctl follow switch` completes it, "
              "and `kvctl follow switch --abort` makes the source writable again.";
     case v1::FOLLOW_FENCED:
-      return "The cluster refuses clients, because it has handed over to its successor.";
+      return "The cluster refuses clients, because a switch has fenced it. `kvctl follow status` "
+             "on the successor shows whether that switch is complete.";
     case v1::FOLLOW_FORCING:
       return "`kvctl follow switch --force` completes the forced switch.";
     default:
-      return "";
+      return record.note().forced_at() == 0
+                 ? ""
+                 : "The switch was forced. If the former source returns, it accepts writes until "
+                   "`kvctl follow switch --force` has fenced it.";
   }
 }
 
@@ -97,8 +101,10 @@ Answer FollowStatusAnswer(const v1::FollowStatus& status) {
     if (record.note().peer_id() != 0) facts.Peer("Former source", "former_source", record.note());
   } else {
     facts.Peer("Source", "source", record.note());
-    facts.Number("Source revision", "source_revision",
-                 std::max(beat.source_revision(), status.revision()));
+    if (beat.source_revision() > 0) {
+      facts.Number("Source revision", "source_revision",
+                   std::max(beat.source_revision(), status.revision()));
+    }
     facts.Lag(lag_ms, beat.reached() > 0);
   }
   return facts.Done(AdviceOnMode(record, lag_ms));
@@ -121,6 +127,8 @@ Answer EtcdFollowStatusAnswer(const v1::FollowStatus& target, const v1::FollowSt
   facts.Number("Source revision", "source_revision", source.revision());
   facts.Number("Revisions behind", "revisions_behind",
                std::max<int64_t>(source.revision() - target.revision(), 0));
+  if (target.revision() > source.revision())
+    return facts.Done("etcd has revisions that the source lacks. Restore it from a new snapshot.");
   v1::FollowRecord as_if;
   as_if.set_mode(is_peer ? v1::FOLLOW_SWITCHING : v1::FOLLOW_FOLLOWING);
   return facts.Done(AdviceOnMode(as_if, is_fed ? 0 : INT64_MAX));
@@ -161,7 +169,7 @@ Answer SwitchAnswer(const follow::SwitchResult& result) {
 
 Answer ForcedSwitchAnswer(const follow::ForcedSwitch& result) {
   std::string plain =
-      absl::StrCat("The target is the primary, at revision ", result.revision,
+      absl::StrCat("The target is the primary, and now has revision ", result.revision,
                    ". All leases and sessions of the former primary have ended, and its watches "
                    "must read again.\n",
                    "All writes after its revision ", result.last_revision, " are lost.");

@@ -19,7 +19,6 @@
 #include "client/keelson/detour.h"
 #include "client/keelson/raw_calls.h"
 #include "kvctl/cli/addresses.h"
-#include "kvctl/cli/http_get.h"
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/settings.h"
 #include "kvctl/transfer/transfer.h"
@@ -50,6 +49,20 @@ class ClientLink final : public follow::Link {
 
 client::ClientOptions OptionsOf(const Invocation& invocation) {
   return client::RawCalls(invocation.client().kv().core(), {}).options();
+}
+
+// Both sides have the same users, so one login, or one KVCTL_PASSWORD, serves both.
+absl::StatusOr<Credentials> LoginOfSource(const Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  const std::string& user = flags.String("from-user");
+  const Credentials own = {.user = OptionsOf(invocation).user, .password = invocation.password()};
+  if (!flags.Given("from-password")) {
+    if (user.empty() || user == own.user) return own;
+    if (own.user.empty() && !absl::StrContains(user, ':') && !flags.String("password").empty())
+      return Credentials{.user = user, .password = flags.String("password")};
+  }
+  return CredentialsOf(flags, {.user = "from-user", .password = "from-password"},
+                       invocation.environment());
 }
 
 absl::Status ScratchError(const std::string& directory) {
@@ -97,18 +110,12 @@ absl::StatusOr<std::unique_ptr<FollowSession>> FollowSession::Open(Invocation& i
   const ParsedFlags& flags = invocation.flags();
   std::unique_ptr<FollowSession> session(new FollowSession(invocation));
   KEELSON_TRY_VALUE(endpoints, ReadEndpoints(flags.List("from")));
-  KEELSON_TRY_VALUE(who, CredentialsOf(flags, {.user = "from-user", .password = "from-password"},
-                                       invocation.environment()));
+  KEELSON_TRY_VALUE(who, LoginOfSource(invocation));
   session->source_options_ = {.endpoints = std::move(endpoints),
                               .dial_timeout = flags.Duration("dial-timeout"),
                               .tls = TlsOf(flags, "from-"),
                               .user = who.user,
                               .password = who.password};
-  // Both sides have the same users, so one login serves both.
-  if (who.user.empty()) {
-    session->source_options_.user = OptionsOf(invocation).user;
-    session->source_options_.password = OptionsOf(invocation).password;
-  }
   KEELSON_TRY(session->ConnectToTarget());
   return session;
 }
@@ -148,21 +155,6 @@ absl::StatusOr<follow::Side*> FollowSession::Source() {
   source_.emplace(*this, *source_link_, "the source", endpoints,
                   invocation_.flags().Duration("command-timeout"));
   return &*source_;
-}
-
-absl::Status FollowSession::CheckSourceHasNoV2Keys() const {
-  constexpr int kUnauthorized = 401;  // The v2 API has users of its own, so it is in use.
-  for (const std::string& endpoint : source_->endpoints()) {
-    const auto page = HttpGet(endpoint, "/v2/keys/", source_->timeout(), source_options_.tls);
-    const bool has_keys =
-        page.ok() ? page->status == kUnauthorized || absl::StrContains(page->body, "\"nodes\"")
-                  : absl::IsResourceExhausted(page.status());
-    if (!has_keys) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the source (", endpoint, ") has keys of the v2 API, which the target does not get. Copy ",
-        "them with a v2 client after a switch with --leave-v2-keys"));
-  }
-  return absl::OkStatus();
 }
 
 absl::Duration FollowSession::Now() const {

@@ -23,8 +23,7 @@ class FollowSession final : public follow::World {
   follow::Side& target() { return *target_; }
   // The cluster of --from, or else the one that the target has recorded.
   absl::StatusOr<follow::Side*> Source();
-  // etcd keeps those keys apart from its snapshots and watches. REQUIRES: Source has succeeded.
-  absl::Status CheckSourceHasNoV2Keys() const;
+  const client::TlsOptions& source_tls() const { return source_options_.tls; }
 
   absl::Duration Now() const override;
   void Wait(absl::Duration duration) override;

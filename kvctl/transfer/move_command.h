@@ -7,8 +7,8 @@
 
 namespace keelson::kvctl {
 
-// Waits for the shell only, so the command may leave a daemon behind. At the timeout, or if the
-// user interrupts, its whole process group is killed. Its output goes to the standard error.
+// Waits for the shell only, so the command may leave a daemon behind. At the timeout, and if kvctl
+// is interrupted or killed, its whole process group is killed. Its output goes to the standard error.
 absl::Status RunMoveCommand(follow::World& world, const std::string& command,
                             absl::Duration timeout);
 

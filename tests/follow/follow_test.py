@@ -4,10 +4,13 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import unittest
+import unittest.mock
 
+from faults import ask
 from sides import ETCD, Pair, Refused, Side, encoded, until
 
 from servers import V2, free_ports  # isort: skip
@@ -159,6 +162,7 @@ class FromEtcd(FollowCase):
                        " timeout connect 5s\n timeout client 1h\n timeout server 1h\n")
         balancer = self.enterContext(subprocess.Popen([shutil.which("haproxy") or "/usr/sbin/haproxy", "-q", "-db", "-f", config]))
         self.addCleanup(balancer.kill)
+        until("HAProxy listens", lambda: socket.create_connection(endpoint.split(":")).close() is None)
         self.move.follow().await_equal()
         # After the signal, a call makes HAProxy send GOAWAY, and the next call is refused.
         done = self.move.run("switch", "--move-clients", f"kill -USR1 {balancer.pid}", "--client-endpoints", endpoint, "--max-pause", "3s")
@@ -179,6 +183,30 @@ class FromEtcd(FollowCase):
         done = self.move.run("switch", "--max-pause=2s", "--move-clients", "(sleep 4; echo outlived >&2); true")
         self.assert_refused(done, "has exceeded --max-pause")
         self.assertNotIn("outlived", done.stderr)
+
+    def test_the_command_does_not_outlive_a_switch_that_is_killed(self):
+        self.move.follow().await_equal()
+        done = self.move.run("switch", "--move-clients", "kill -KILL $PPID; sleep 4; echo outlived >&2")
+        self.assertNotIn("outlived", done.stderr)
+
+    def test_after_the_switch_following_ends_at_once_and_does_not_start_at_the_fenced_etcd(self):
+        self.move.follow().await_equal()
+        self.move.succeed("switch", "--move-clients", self.move.stop_source_command())
+        self.assertEqual(self.move.succeed(), {"promoted": True})
+        self.etcd.kill()
+        self.etcd.start()
+        until("etcd responds", lambda: ask(self.etcd.members[0], "kv/range", key="AA=="))
+        self.assert_refused(self.pair(self.keelson, self.etcd).run(), "the fenced etcd of an earlier switch")
+
+    def test_one_login_serves_both_sides_in_each_of_its_forms(self):
+        self.etcd.enable_users()
+        self.keelson.login = self.etcd.login
+        self.move.flags = ["--user", "root:secret"]
+        self.move.follow().await_equal()
+        for flag in ("--user", "--from-user"):
+            self.move.flags = [flag, "root"]
+            with unittest.mock.patch.dict(os.environ, KVCTL_PASSWORD="secret"):
+                self.move.succeed("verify")
 
     def interrupt_a_switch(self):
         self.move.follow().await_equal()
@@ -241,7 +269,7 @@ class WithV2(FollowCase):
         move = self.pair(etcd, self.side().up()).follow()
         move.await_equal()
         self.assert_refused(move.run("switch", "--move-clients", move.stop_source_command()), "has keys of the v2 API")
-        move.succeed("switch", "--move-clients", move.stop_source_command(), "--leave-v2-keys")
+        move.succeed("switch", "--move-clients", move.stop_source_command(), "--v3-only")
 
 
 class ToEtcd(FollowCase):

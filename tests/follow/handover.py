@@ -93,7 +93,6 @@ class Handover:
         self.until("the clients write", lambda: self.clients.writes >= goal, is_following)
 
     def await_end_of_following(self) -> None:
-        """A `kvctl follow` that starts after the switch is refused. One that has run all along ends with 0."""
         self.supervisor.stop()
         code = self.pair.process.wait(30)
         assert code in (0, -signal.SIGKILL) or "has caught up" not in self.pair.log(), f"kvctl follow has ended with {code} after the switch"
@@ -154,7 +153,6 @@ class Handover:
         return claimed
 
     def execute(self, command: list[str], kills: list[Kill]) -> tuple[int, str]:
-        """Also waits for a command of --move-clients that has outlived kvctl, because it holds the pipe."""
         lines: queue.Queue[str | None] = queue.Queue()
 
         def repoint() -> None:

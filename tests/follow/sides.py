@@ -129,6 +129,8 @@ class Pair:
             print(f"kvctl follow has printed:\n{self.log()}", file=sys.stderr)
 
     def command(self, *words):
+        if words[:1] == ("switch",) and self.target.is_etcd and "--abort" not in words:
+            words += ("--v3-only",)  # Each Keelson cluster of these tests serves all protocols.
         return [os.path.join(self.target.bin, "kvctl"), "--endpoints", self.target_endpoints, "follow", *words,
                 "--from", self.source_endpoints, *self.flags]
 

@@ -106,6 +106,14 @@ class Standby(FollowCase):
         self.assert_refused(self.link.run("switch"), "it has hosts for containers")
         self.main.put("after")
 
+    def test_a_switch_is_refused_if_the_standby_lacks_a_protocol_of_the_primary(self):
+        plain = self.side()
+        plain.members[0].flags = ["--enable-v2"]
+        link = self.pair(self.main, plain.up()).follow()
+        link.await_equal()
+        self.assert_refused(link.run("switch"), "Restart the target with --listen-zookeeper-urls")
+        link.succeed("switch", "--v3-only")
+
     def test_a_standby_refuses_another_source(self):
         self.link.follow().await_equal()
         self.link.kill()

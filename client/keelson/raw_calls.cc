@@ -22,7 +22,7 @@ class RawInbox {
   void Add(std::string message) {
     std::unique_lock lock(mutex_);
     --reads_;
-    bytes_ += message.size() + sizeof(message);
+    bytes_ += message.size() + sizeof(std::string);
     messages_.push_back(std::move(message));
     changed_.notify_one();
     ReadAhead(lock);
@@ -42,7 +42,7 @@ class RawInbox {
     if (messages_.empty()) return ended_;
     std::string message = std::move(messages_.front());
     messages_.pop_front();
-    bytes_ -= message.size() + sizeof(message);
+    bytes_ -= message.size() + sizeof(std::string);
     ReadAhead(lock);
     return message;
   }

@@ -17,8 +17,7 @@ const Result* FindNewerResult(const ClusterView& view, const std::string& name) 
 // A host with an error is no candidate, so the scheduler may never choose one.
 RouteProblem ProblemOfUnassignedEntry(const ClusterView& view, const std::string& entry,
                                       const EntryAddress& setting) {
-  const RouteProblem pending{RouteProblem::Kind::kPending,
-                             "the scheduler has not chosen a host yet"};
+  RouteProblem pending{RouteProblem::Kind::kPending, "the scheduler has not chosen a host yet"};
   RouteProblem problem = pending;
   for (const auto& [name, host] : view.hosts()) {
     if (!host.live || (!setting.hosts.empty() && !setting.hosts.contains(name))) continue;

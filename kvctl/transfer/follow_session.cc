@@ -6,8 +6,8 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
-#include <cstring>
 #include <ostream>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -55,7 +55,7 @@ client::ClientOptions OptionsOf(const Invocation& invocation) {
 absl::StatusOr<Credentials> LoginOfSource(const Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
   const std::string& user = flags.String("from-user");
-  const Credentials own = {.user = OptionsOf(invocation).user, .password = invocation.password()};
+  Credentials own = {.user = OptionsOf(invocation).user, .password = invocation.password()};
   if (!flags.Given("from-password")) {
     if (user.empty() || user == own.user) return own;
     if (own.user.empty() && !absl::StrContains(user, ':') && !flags.String("password").empty())
@@ -67,7 +67,7 @@ absl::StatusOr<Credentials> LoginOfSource(const Invocation& invocation) {
 
 absl::Status ScratchError(const std::string& directory) {
   return absl::FailedPreconditionError(absl::StrCat(
-      "a temporary file in ", directory, " failed: ", std::strerror(errno),
+      "a temporary file in ", directory, " failed: ", std::generic_category().message(errno),
       ". The directory needs room for a snapshot of the source; TMPDIR names another one"));
 }
 

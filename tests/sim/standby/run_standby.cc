@@ -121,7 +121,9 @@ class StandbyRun {
 
   // This runs on the stack of the process, so it leaves the faults of members to an event.
   void Mishap(KvctlProcess& process) {
-    const auto soon = [this](std::function<void()> task) { world_.After(Duration(0), task); };
+    const auto soon = [this](std::function<void()> task) {
+      world_.After(Duration(0), std::move(task));
+    };
     const uint64_t choice = dice_.Below(8);
     if (choice <= 2) process.Kill();
     if (choice == 3) process.Interrupt();
@@ -176,7 +178,7 @@ class StandbyRun {
     SetFaults(false);
     for (int tries = 0; !target().is_primary(); ++tries) {
       if (tries == 5) cluster_.truth().Violated("no switch succeeds after the faults");
-      Wait(tries * 3000);
+      Wait(tries * int64_t{3000});
       AwaitFollowing(cluster_.truth().newest());
       commands_.Switch();
       AwaitSwitches();

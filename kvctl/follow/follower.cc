@@ -146,7 +146,9 @@ class Follower {
           "--save-snapshot saves its snapshot"));
     }
     const absl::Status equal = CompareBriefly(source_, target_, status.revision());
-    const bool is_empty = status.revision() == 1 && origin.revision() > 1;
+    // The snapshot of a new source is empty too. A long history would take etcd too long.
+    constexpr int64_t kMaxReplayed = 10'000;
+    const bool is_empty = status.revision() == 1 && origin.revision() > kMaxReplayed;
     if (!is_empty && (equal.ok() || IsTransient(equal))) return equal;
     if (!is_empty && !absl::IsDataLoss(equal) && !absl::IsOutOfRange(equal)) return equal;
     return absl::FailedPreconditionError(absl::StrCat(

@@ -32,6 +32,17 @@ absl::Status CheckSourceIsLost(Side& source, v1::FollowMode mode) {
             "first"));
 }
 
+// --from may have a typing error.
+absl::Status CheckIsNotElsewhere(const Side& source, const v1::FollowRecord& record) {
+  const auto& endpoints = record.note().peer_endpoints();
+  if (endpoints.empty() || source.IsNamedIn(record.note())) return absl::OkStatus();
+  Side recorded(source.world(), source.link(), "the source", {endpoints.begin(), endpoints.end()},
+                source.timeout());
+  recorded.Expect(record.note());
+  return SourceResponds(recorded).value_or(false) ? CheckSourceIsLost(recorded, record.mode())
+                                                  : absl::OkStatus();
+}
+
 // The lost writes may have passed a lock on, so no holder keeps its lease.
 absl::Status EndAllLeases(KeelsonTarget& target) {
   KEELSON_TRY_VALUE(ids, ListLeases(target.side()));
@@ -48,6 +59,7 @@ absl::Status Promote(Side& source, KeelsonTarget& target) {
   v1::FollowNote note = target.record().note();
   if (target.record().mode() != v1::FOLLOW_FORCING) {
     KEELSON_TRY(CheckSourceIsLost(source, target.record().mode()));
+    KEELSON_TRY(CheckIsNotElsewhere(source, target.record()));
     // The new epoch stops a running `kvctl follow`. Only then is the last revision known.
     note.clear_forced_at();
     note.clear_equal_at();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/crc32c.h"
 #include "kvctl/follow/users.h"
@@ -10,7 +11,12 @@ namespace keelson::kvctl::follow {
 
 absl::StatusOr<v1::FollowResult> KeelsonTarget::Write(v1::FollowEntry entry) {
   entry.set_epoch(record_.epoch());
-  KEELSON_TRY_VALUE(result, side_.Call<v1::FollowResult>(kWriteMethod, entry));
+  absl::StatusOr<v1::FollowResult> written = side_.Call<v1::FollowResult>(kWriteMethod, entry);
+  if (absl::StrContains(written.status().message(), "space exceeded")) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat(written.status().message(), "; check its disk and its --quota-backend-bytes"));
+  }
+  KEELSON_TRY_VALUE(result, std::move(written));
   revision_ = std::max(revision_, result.revision());
   if (result.misfit() == 0) return result;
   return Diverged(absl::StrCat("revision ", result.misfit(), " does not fit its keys"));

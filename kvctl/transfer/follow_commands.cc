@@ -26,7 +26,9 @@ ExitCode FollowFailed(const Invocation& invocation, const absl::Status& error) {
   invocation.err() << "kvctl: " << EscapeMessage(text) << "\n";
   if (absl::IsPermissionDenied(error) || absl::StrContains(text, "user name is empty") ||
       absl::StrContains(text, "authentication failed")) {
-    invocation.err() << "Both sides need a user with the role root: pass it with --from-user.\n";
+    invocation.err() << "Both sides need a user with the role root: pass it with --user or "
+                        "--from-user. If its password has changed at the source, pass the old one "
+                        "with --user, and the new one with --from-user.\n";
     return kFailed;
   }
   if (absl::IsUnavailable(error) && !absl::StrContains(text, "primary") &&

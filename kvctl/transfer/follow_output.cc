@@ -69,7 +69,8 @@ const char* AdviceOnMode(const v1::FollowRecord& record, int64_t lag_ms) {
     case v1::FOLLOW_COPYING:
       return "The cluster refuses clients until `kvctl follow` has copied all keys.";
     case v1::FOLLOW_FOLLOWING:
-      return lag_ms < 10'000 ? "" : "Check that `kvctl follow` runs, and reaches both sides.";
+      return lag_ms < 10'000 ? ""
+                             : "Check that `kvctl follow` runs; its output names any obstacle.";
     case v1::FOLLOW_SWITCHING:
       return "A switch is in progress. If it was interrupted, `kvctl follow switch` completes it, "
              "and `kvctl follow switch --abort` makes the source writable again.";
@@ -198,7 +199,8 @@ Answer ForcedSwitchAnswer(const follow::ForcedSwitch& result) {
 std::string AdviceAfterSwitch(const follow::SwitchResult& result) {
   switch (result.writable) {
     case Writable::kUnchanged:
-      return "This command has changed nothing.";
+      return "This command has not changed which side accepts writes; `kvctl follow status` shows "
+             "it.";
     case Writable::kSource:
       return absl::StrCat(
           "The source accepts writes again, and the target does not.",

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
@@ -45,6 +46,34 @@ class ClientLink final : public follow::Link {
 
  private:
   const client::RawCalls calls_;
+};
+
+// The target gets the source's passwords at some moment. It is reached with its own login until
+// that is refused, and then with the source's. Thread-safe.
+class TwoLogins final : public follow::Link {
+ public:
+  TwoLogins(const client::Client& own, const client::Client& of_source)
+      : own_(own), of_source_(of_source) {}
+
+  follow::Pending<std::string> Start(const std::string& endpoint, const std::string& method,
+                                     std::string request, absl::Duration timeout) override {
+    if (is_own_refused_) return of_source_.Start(endpoint, method, std::move(request), timeout);
+    return [=, this, first = own_.Start(endpoint, method, request, timeout)] {
+      absl::StatusOr<std::string> response = first();
+      if (!absl::StrContains(response.status().message(), "authentication failed")) return response;
+      is_own_refused_ = true;
+      return of_source_.Start(endpoint, method, request, timeout)();
+    };
+  }
+  std::unique_ptr<follow::Stream> Open(const std::string& endpoint,
+                                       const std::string& method) override {
+    return (is_own_refused_ ? of_source_ : own_).Open(endpoint, method);
+  }
+
+ private:
+  ClientLink own_;
+  ClientLink of_source_;
+  std::atomic<bool> is_own_refused_ = false;
 };
 
 client::ClientOptions OptionsOf(const Invocation& invocation) {
@@ -122,14 +151,17 @@ absl::StatusOr<std::unique_ptr<FollowSession>> FollowSession::Open(Invocation& i
 
 absl::Status FollowSession::ConnectToTarget() {
   client::ClientOptions options = OptionsOf(invocation_);
-  if (options.user.empty() && !source_options_.user.empty()) {
+  const bool has_own_login = !options.user.empty();
+  if (options.user == source_options_.user && invocation_.password() == source_options_.password) {
+    target_link_ = std::make_unique<ClientLink>(invocation_.client());
+  } else {
     options.user = source_options_.user;
     options.password = source_options_.password;
     KEELSON_TRY_VALUE(client, client::Client::Create(std::move(options)));
     target_client_ = std::move(client);
+    target_link_ = std::make_unique<TwoLogins>(
+        has_own_login ? invocation_.client() : *target_client_, *target_client_);
   }
-  target_link_ =
-      std::make_unique<ClientLink>(target_client_ ? *target_client_ : invocation_.client());
   target_.emplace(*this, *target_link_, "the target", invocation_.endpoints(),
                   invocation_.flags().Duration("command-timeout"));
   return absl::OkStatus();

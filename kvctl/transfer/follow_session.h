@@ -42,7 +42,7 @@ class FollowSession final : public follow::World {
   Invocation& invocation_;
   client::ClientOptions source_options_;
   std::unique_ptr<client::Client> source_client_;
-  std::unique_ptr<client::Client> target_client_;  // null if the invocation's client serves
+  std::unique_ptr<client::Client> target_client_;  // with the source's login, if that differs
   std::unique_ptr<follow::Link> source_link_;
   std::unique_ptr<follow::Link> target_link_;
   std::optional<follow::Side> source_;

@@ -245,7 +245,7 @@ class FromEtcd(FollowCase):
     def test_users_and_their_later_changes_reach_the_target(self):
         self.etcd.enable_users()
         self.keelson.login = self.etcd.login
-        self.assert_refused(self.move.run(), "pass it with --from-user")
+        self.assert_refused(self.move.run(), "pass it with --user or --from-user")
         self.move.flags = ["--from-user", "root:secret"]
         self.move.follow().await_equal()
         for words in (("user", "add", "ann:first"), ("role", "add", "apps"), ("user", "grant-role", "ann", "apps"),
@@ -278,7 +278,16 @@ class ToEtcd(FollowCase):
         self.keelson.put("first")
         self.back = self.pair(self.keelson, self.etcd)
 
+    def test_the_snapshot_of_a_source_without_keys_can_be_followed(self):
+        new = self.side().up()
+        back = self.pair(new, self.etcd).follow("--save-snapshot", os.path.join(self.etcd.directory, "back.db"))
+        back.await_log("The snapshot is in")
+        new.put("first")
+        self.etcd.restore_etcd(os.path.join(self.etcd.directory, "back.db"))
+        back.await_equal()
+
     def test_an_empty_etcd_is_refused_with_the_way_to_restore_it(self):
+        self.keelson.call("kv/compaction", revision=self.keelson.put("second"))
         self.etcd.up()
         self.assert_refused(self.back.run(), "--save-snapshot")
 

@@ -202,5 +202,5 @@ def claimed_primary(code: int, output: str, is_abort: bool) -> str | None:
     assert code in (1, 2, 4), f"the manual has no exit code {code}"
     if "The target is the primary" in output:
         return "target"
-    assert "The source accepts writes" in output or "has changed nothing" in output, "the message names no side"
+    assert "The source accepts writes" in output or "has not changed which side" in output, "the message names no side"
     return "source"

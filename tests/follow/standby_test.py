@@ -77,6 +77,8 @@ class Standby(FollowCase):
         last = self.main.put("lock", lease=lease)
         self.link.follow().await_equal()
         self.assert_refused(self.link.run("switch", "--force"), "it responds")
+        mistyped = self.pair(self.side(), self.standby)
+        self.assert_refused(mistyped.run("switch", "--force", "--command-timeout=1s"), "it responds")
         self.link.kill()
         self.main.put("lost")
         self.main.kill()
@@ -113,6 +115,20 @@ class Standby(FollowCase):
         link.await_equal()
         self.assert_refused(link.run("switch"), "Restart the target with --listen-zookeeper-urls")
         link.succeed("switch", "--v3-only")
+
+    def test_a_new_password_of_its_own_login_reaches_the_standby_with_both_passwords(self):
+        self.main.enable_users()
+        self.standby.login = self.main.login
+        self.link.flags = ["--user", "root:secret"]
+        self.link.follow().await_equal()
+        self.main.call("auth/user/changepw", name="root", password="new")
+        self.assertEqual(self.link.process.wait(30), 1)
+        self.assertIn("pass the old one with --user", self.link.log())
+
+        self.main.login = self.standby.login = ("root", "new")
+        self.link.flags += ["--from-user", "root:new"]
+        self.link.follow().await_equal()
+        self.link.succeed("switch")
 
     def test_a_standby_refuses_another_source(self):
         self.link.follow().await_equal()

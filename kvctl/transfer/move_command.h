@@ -8,7 +8,7 @@
 namespace keelson::kvctl {
 
 // Waits for the shell only, so the command may leave a daemon behind. At the timeout, and if kvctl
-// is interrupted or killed, its whole process group is killed. Its output goes to the standard error.
+// is interrupted or killed, its process group is killed. Its output goes to the standard error.
 absl::Status RunMoveCommand(follow::World& world, const std::string& command,
                             absl::Duration timeout);
 

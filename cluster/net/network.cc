@@ -59,7 +59,7 @@ class NetworkProcess {
   explicit NetworkProcess(const NetworkOptions& options)
       : options_(options),
         core_(DescribeProcess(options.dns_port)),
-        data_plane_(commands(), conntrack_, tables_, options.interfaces, options.dns_port),
+        data_plane_(commands(), conntrack_, tables(), options.interfaces, options.dns_port),
         flush_guard_(commands()),
         dns_(loop_, stock_, options.dns_port),
         registry_dns_(loop_, stock_, 0, DnsClients::kOtherMachines),
@@ -77,6 +77,7 @@ class NetworkProcess {
   absl::Status Begin();
   absl::Status ListenForAgent();
   Commands& commands() { return options_.commands != nullptr ? *options_.commands : system_; }
+  KernelTables& tables() { return options_.tables != nullptr ? *options_.tables : tables_; }
   void Log(const std::string& line) const {
     if (options_.log) options_.log(line);
   }

@@ -12,6 +12,7 @@
 namespace keelson::net {
 
 class Commands;
+class KernelTables;
 
 struct NetworkOptions {
   // Where the agent tells this process what is wanted: cluster/README.md.
@@ -28,6 +29,8 @@ struct NetworkOptions {
   std::function<void(std::string_view line)> log = nullptr;
   // Runs ip, nft and iptables; nullptr: the system's own.
   Commands* commands = nullptr;
+  // Reaches the firewall without those programs; nullptr: the kernel's own.
+  KernelTables* tables = nullptr;
 };
 
 // Serves until SIGTERM or SIGINT, until another process has taken over its sockets and the last

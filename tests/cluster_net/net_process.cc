@@ -5,16 +5,19 @@
 
 #include "base/view.h"
 #include "cluster/net/commands.h"
+#include "cluster/net/firewall/firewall_keeper.h"
 #include "cluster/net/network.h"
 
 namespace {
 
 // For tests on loopback, which need no network between hosts.
-class NoKernel final : public keelson::net::Commands {
+class NoKernel final : public keelson::net::Commands, public keelson::net::KernelTables {
  public:
   absl::StatusOr<std::string> Run(const std::vector<std::string>&, std::string_view) override {
     return std::string();
   }
+  std::optional<int> TakeTransactionCount() override { return 0; }
+  absl::Status AddClientSourceRule() override { return absl::OkStatus(); }
 };
 
 }  // namespace
@@ -27,7 +30,10 @@ int main(int count, char** words) {
     if (option == "--control") options.control_socket = value;
     if (option == "--state") options.state_file = value;
     if (option == "--dns-port") options.dns_port = static_cast<uint16_t>(std::stoi(value));
-    if (option == "--kernel" && value == "none") options.commands = &no_kernel;
+    if (option == "--kernel" && value == "none") {
+      options.commands = &no_kernel;
+      options.tables = &no_kernel;
+    }
   }
   options.log = [](std::string_view line) {
     std::fprintf(stderr, "%.*s\n", static_cast<int>(line.size()), line.data());

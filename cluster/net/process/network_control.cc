@@ -38,7 +38,8 @@ absl::Status RemoveNetwork(const NetworkOptions& options) {
   Conntrack conntrack;
   Commands& commands = options.commands != nullptr ? *options.commands : system;
   RemoveProbeTarget(commands);
-  NetlinkTables tables;
+  NetlinkTables netlink;
+  KernelTables& tables = options.tables != nullptr ? *options.tables : netlink;
   DataPlane data_plane(commands, conntrack, tables, options.interfaces);
   const std::vector<std::string> problems = data_plane.Remove();
   ::unlink(options.state_file.c_str());

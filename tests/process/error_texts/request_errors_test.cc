@@ -7,14 +7,18 @@
 #include <chrono>
 #include <fstream>
 #include <functional>
+#include <future>
 #include <map>
+#include <memory>
 #include <regex>
 #include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "proto/keelson/follow.pb.h"
 #include "tests/harness/test_cluster.h"
+#include "tests/harness/wait_until.h"
 #include "tests/process/error_texts/wire_client.h"
 #include "tests/rpc/h2_client.h"
 
@@ -362,6 +366,26 @@ TEST_F(RequestErrorsTest, WithoutSpaceWhatGrowsIsRefusedUntilItIsClearedAway) {
   del.set_key("0");
   del.set_range_end(std::string(1, '\0'));
   EXPECT_EQ(wire.Send(del), kOk);
+}
+
+TEST_F(RequestErrorsTest, AFencedClusterIsNeitherReadNorWritten) {
+  Lone lone;
+  WireClient& wire = *lone.wire;
+  v1::FollowEntry fence;
+  fence.mutable_transition()->set_mode(v1::FOLLOW_FENCED);
+  grpc::TemplatedGenericStub<v1::FollowEntry, v1::FollowResult> stub(wire.channel());
+  // A new cluster takes the entry once its member has told its version.
+  ASSERT_TRUE(WaitUntil(absl::Seconds(10), [&] {
+    grpc::ClientContext context;
+    WireClient::Prepare(context);
+    v1::FollowResult result;
+    const auto fenced = std::make_shared<std::promise<bool>>();
+    stub.UnaryCall(&context, "/keelson.v1.Follow/Write", {}, &fence, &result,
+                   [fenced](const grpc::Status& status) { fenced->set_value(status.ok()); });
+    return fenced->get_future().get();
+  }));
+  EXPECT_EQ(wire.Send(PutOf("a")), kNotPrimary);
+  EXPECT_EQ(wire.Send(RangeOf("a")), kNotPrimary);
 }
 
 TEST_F(RequestErrorsTest, ACorruptClusterIsReadButNotWritten) {

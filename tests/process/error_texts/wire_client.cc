@@ -119,6 +119,7 @@ const std::set<std::string>& ErrorTexts() {
                                                         kConnectionLost,
                                                         kTooManyRequests,
                                                         kCorrupt,
+                                                        kNotPrimary,
                                                         kNotLeader,
                                                         kBadTransferee,
                                                         kDowngradeFormat,

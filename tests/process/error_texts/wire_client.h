@@ -198,6 +198,8 @@ inline const std::string kLeaderFailed =
     "14: etcdserver: request timed out, possibly due to previous leader failure";
 inline const std::string kConnectionLost =
     "14: etcdserver: request timed out, possibly due to connection lost";
+inline const std::string kNotPrimary =
+    "14: keelson: this cluster is not the primary; it follows another one, or is fenced";
 inline const std::string kCorrupt = "15: etcdserver: corrupt cluster";
 
 }  // namespace keelson::testing

@@ -41,9 +41,13 @@ class Switcher {
     }
     KEELSON_TRY(CheckFollows(status.record()));
     source_.Expect(note);
-    KEELSON_TRY(note.equal_at() == 0 ? HandOverToKeelson(target, &note) : Resume(target, note));
+    absl::Status ready =
+        note.equal_at() == 0 ? HandOverToKeelson(target, &note) : Resume(target, note);
     result_.revision = note.equal_at();
-    KEELSON_TRY(CutClientsOff());
+    if (ready.ok()) ready = CutClientsOff();
+    // An abort by another command removes the fence, too.
+    if (absl::IsDataLoss(ready)) return UnlessSwitched(target_, target.record().epoch(), ready);
+    KEELSON_TRY(ready);
     KEELSON_TRY(Retry(world_, deadline_,
                       [&] { return target.Pass(v1::FOLLOW_PRIMARY, note, note.equal_at()); }));
     EndPause();

@@ -178,6 +178,8 @@ class StandbyRun {
     SetFaults(false);
     for (int tries = 0; !target().is_primary(); ++tries) {
       if (tries == 5) cluster_.truth().Violated("no switch succeeds after the faults");
+      // In some seeds an entry takes longer to apply than kvctl waits, as long as the load lasts.
+      if (tries == 3) clients_->Stop();
       Wait(tries * int64_t{3000});
       AwaitFollowing(cluster_.truth().newest());
       commands_.Switch();

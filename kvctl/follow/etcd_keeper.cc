@@ -79,7 +79,7 @@ EtcdKeeper::~EtcdKeeper() {
   changed_.notify_all();
   thread_.join();
   Unlock();
-  if (is_of_switch_) RevokeOwnLease(target_, kWishLease);
+  if (is_of_switch_) RevokeOwnLease(target_, kRequestLease);
 }
 
 bool EtcdKeeper::HasLock() const { return target_.world().Now() < locked_until_; }
@@ -92,15 +92,15 @@ void EtcdKeeper::Round(Side& side) {
   bool renews_all = false;
   {
     const std::lock_guard lock(mutex_);
-    is_wished_ = !is_of_switch_ && std::ranges::binary_search(*listed, kWishLease);
+    is_requested_ = !is_of_switch_ && std::ranges::binary_search(*listed, kRequestLease);
     renews_all = now < renews_until_;
     if (HasLock()) ids.push_back(kLockLease);
   }
-  if (is_of_switch_) ids.push_back(kWishLease);
+  if (is_of_switch_) ids.push_back(kRequestLease);
   absl::erase_if(due_,
                  [&](const auto& one) { return !std::ranges::binary_search(*listed, one.first); });
   for (const int64_t id : *listed) {
-    if (renews_all && id != kLockLease && id != kWishLease && due_[id] <= now) ids.push_back(id);
+    if (renews_all && id != kLockLease && id != kRequestLease && due_[id] <= now) ids.push_back(id);
   }
   const auto ttls = RenewLeases(side, ids);
   for (size_t i = 0; ttls.ok() && i < ids.size(); ++i) {
@@ -121,22 +121,22 @@ absl::Status EtcdKeeper::Lock() {
   if (CheckLocked().ok()) return absl::OkStatus();
   Unlock();
   KEELSON_TRY_VALUE(listed, ListLeases(target_));
-  const bool is_wished = std::ranges::binary_search(listed, kWishLease);
-  if (is_of_switch_ && !is_wished) GrantOwnLease(target_, kWishLease).IgnoreError();
-  if ((is_wished && !is_of_switch_) || std::ranges::binary_search(listed, kLockLease))
+  const bool is_requested = std::ranges::binary_search(listed, kRequestLease);
+  if (is_of_switch_ && !is_requested) GrantOwnLease(target_, kRequestLease).IgnoreError();
+  if ((is_requested && !is_of_switch_) || std::ranges::binary_search(listed, kLockLease))
     return TakenByAnother();
   const absl::Duration begin = target_.world().Now();
   absl::Status granted = GrantOwnLease(target_, kLockLease);
   if (absl::StrContains(granted.message(), "lease already exists")) return TakenByAnother();
   const std::lock_guard lock(mutex_);
   if (granted.ok()) locked_until_ = begin + kLockTrusted;
-  is_wished_ = false;
+  is_requested_ = false;
   return granted;
 }
 
 absl::Status EtcdKeeper::CheckLocked() {
   const std::lock_guard lock(mutex_);
-  return HasLock() && !is_wished_ ? absl::OkStatus() : TakenByAnother();
+  return HasLock() && !is_requested_ ? absl::OkStatus() : TakenByAnother();
 }
 
 void EtcdKeeper::Unlock() {
@@ -150,7 +150,7 @@ void EtcdKeeper::Unlock() {
 
 absl::Status EtcdKeeper::RenewAll() {
   KEELSON_TRY_VALUE(ids, ListLeases(target_));
-  std::erase_if(ids, [](int64_t id) { return id == kLockLease || id == kWishLease; });
+  std::erase_if(ids, [](int64_t id) { return id == kLockLease || id == kRequestLease; });
   KEELSON_TRY_VALUE(ttls, RenewLeases(target_, ids));
   if (std::ranges::count(ttls, 0) == 0) return absl::OkStatus();
   return target_.Blame(absl::UnavailableError("a lease has expired"));

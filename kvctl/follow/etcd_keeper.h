@@ -1,8 +1,8 @@
 // etcd has no mode in which its leases stand still, and a lease that expired there would make a
 // revision that the source lacks. So a thread renews all leases of the target while it follows.
 //
-// Two leases without keys decide which command writes to the target: the lock, and the wish of a
-// switch for it.
+// Two leases without keys decide which command writes to the target: one is the lock, and a switch
+// requests the lock with the other.
 #pragma once
 
 #include <condition_variable>
@@ -17,7 +17,7 @@
 namespace keelson::kvctl::follow {
 
 inline constexpr int64_t kLockLease = 0x7ffe'4c00'0000'0001;
-inline constexpr int64_t kWishLease = kLockLease + 1;
+inline constexpr int64_t kRequestLease = kLockLease + 1;
 
 class EtcdKeeper {
  public:
@@ -30,7 +30,7 @@ class EtcdKeeper {
   // The source has just shown that it is the primary. Renewals go on for a minute after that,
   // and not for ever: the target may have been promoted meanwhile.
   void Confirm();
-  // Takes the lock, unless this command has it. Aborted: another command has it, or wishes for it.
+  // Takes the lock, unless this command has it. Aborted: another command holds or requests it.
   absl::Status Lock();
   // Aborted: this command must stop writing, and call Unlock.
   absl::Status CheckLocked();
@@ -48,7 +48,7 @@ class EtcdKeeper {
   std::mutex mutex_;                                  // guards what follows
   std::condition_variable changed_;
   bool is_ending_ = false;
-  bool is_wished_ = false;
+  bool is_requested_ = false;
   absl::Duration renews_until_ = -absl::InfiniteDuration();
   absl::Duration locked_until_ = -absl::InfiniteDuration();
   std::thread thread_;

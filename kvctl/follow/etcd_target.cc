@@ -160,7 +160,7 @@ absl::Status EtcdTarget::Grant(const v1::FollowLeases& leases) {
   using Response = etcdserverpb::LeaseGrantResponse;
   std::vector<std::pair<int64_t, Pending<Response>>> calls;
   for (const v1::FollowLeases::Lease& lease : leases.leases()) {
-    if (lease.ttl() == 0 || lease.id() == kLockLease || lease.id() == kWishLease) continue;
+    if (lease.ttl() == 0 || lease.id() == kLockLease || lease.id() == kRequestLease) continue;
     etcdserverpb::LeaseGrantRequest request;
     request.set_id(lease.id());
     request.set_ttl(lease.ttl());
@@ -177,7 +177,7 @@ absl::Status EtcdTarget::Grant(const v1::FollowLeases& leases) {
 
 // Revoking a lease with keys would make a revision.
 absl::Status EtcdTarget::RevokeIfUnused(int64_t id) {
-  if (id == kLockLease || id == kWishLease) return absl::OkStatus();
+  if (id == kLockLease || id == kRequestLease) return absl::OkStatus();
   KEELSON_TRY(keeper_.CheckLocked());
   etcdserverpb::LeaseTimeToLiveRequest question;
   question.set_id(id);

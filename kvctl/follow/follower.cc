@@ -16,7 +16,7 @@
 namespace keelson::kvctl::follow {
 namespace {
 
-// Each Attempt reads the state of both sides anew, and runs until an error. OK means that the
+// Each Attempt reads the state of both sides again, and runs until an error. OK means that the
 // target has been promoted.
 class Follower {
  public:

@@ -171,23 +171,25 @@ class FromEtcd(FollowCase):
 
     def test_the_command_of_a_switch_may_leave_a_daemon_behind(self):
         self.move.follow().await_equal()
-        daemon = f"tail -f /dev/null --pid={self.keelson.members[0].process.pid} 2>/dev/null &"
+        daemon = f"{self.endless_command()} 2>/dev/null &"
         with open(os.path.join(self.keelson.directory, "output"), "w") as output:
             done = subprocess.run(self.move.command("switch", "--max-pause=5s", "--move-clients", daemon + self.move.stop_source_command()),
                                   stdout=output, stderr=output, check=False)
         self.assertEqual(done.returncode, 0)
 
+    def endless_command(self):
+        """It keeps the output of kvctl open, so a run of kvctl ends only if this command is killed."""
+        return f"tail -f /dev/null --pid={self.keelson.members[0].process.pid}"
+
     def test_the_children_of_a_command_that_takes_too_long_do_not_outlive_the_switch(self):
         self.move.follow().await_equal()
-        # The child has the output of kvctl, so the run ends only after it.
-        done = self.move.run("switch", "--max-pause=2s", "--move-clients", "(sleep 4; echo outlived >&2); true")
+        done = self.move.run("switch", "--max-pause=2s", "--move-clients", f"({self.endless_command()}); true")
         self.assert_refused(done, "has exceeded --max-pause")
-        self.assertNotIn("outlived", done.stderr)
 
     def test_the_command_does_not_outlive_a_switch_that_is_killed(self):
         self.move.follow().await_equal()
-        done = self.move.run("switch", "--move-clients", "kill -KILL $PPID; sleep 4; echo outlived >&2")
-        self.assertNotIn("outlived", done.stderr)
+        done = self.move.run("switch", "--move-clients", f"kill -KILL $PPID; {self.endless_command()}")
+        self.assertEqual(done.returncode, -signal.SIGKILL)
 
     def test_after_the_switch_following_ends_at_once_and_does_not_start_at_the_fenced_etcd(self):
         self.move.follow().await_equal()

@@ -171,15 +171,15 @@ class FromEtcd(FollowCase):
 
     def test_the_command_of_a_switch_may_leave_a_daemon_behind(self):
         self.move.follow().await_equal()
-        daemon = f"{self.endless_command()} 2>/dev/null &"
+        daemon = f"tail -f /dev/null --pid={self.keelson.members[0].process.pid} 2>/dev/null &"
         with open(os.path.join(self.keelson.directory, "output"), "w") as output:
             done = subprocess.run(self.move.command("switch", "--max-pause=5s", "--move-clients", daemon + self.move.stop_source_command()),
                                   stdout=output, stderr=output, check=False)
         self.assertEqual(done.returncode, 0)
 
     def endless_command(self):
-        """It keeps the output of kvctl open, so a run of kvctl ends only if this command is killed."""
-        return f"tail -f /dev/null --pid={self.keelson.members[0].process.pid}"
+        """It keeps the standard error of kvctl open, so a run of kvctl ends only if this command is killed."""
+        return f"tail -f /dev/null --pid={self.keelson.members[0].process.pid} >/dev/null"
 
     def test_the_children_of_a_command_that_takes_too_long_do_not_outlive_the_switch(self):
         self.move.follow().await_equal()

@@ -1,4 +1,4 @@
-// The long tests compile this file, but it has never run: see docs/platforms.md.
+// The long tests compile this file, but it has never run: see docs/start/platforms.md.
 #include "base/os.h"
 
 #ifdef __APPLE__

@@ -29,7 +29,7 @@ def shell(node: KubernetesNode, script: str) -> str:
 
 
 def follow_manual(node: KubernetesNode, containing: str) -> None:
-    blocks = (REPOSITORY / "docs/kubernetes.md").read_text().split("\n\n")
+    blocks = (REPOSITORY / "docs/store/kubernetes.md").read_text().split("\n\n")
     block = next(block for block in blocks if block.startswith("    ") and containing in block)
     shell(node, textwrap.dedent(block).replace("REGISTRY/", "").replace("VERSION", "latest"))
 

@@ -1,4 +1,4 @@
-// The times and authors of revisions, and reverts. docs/history.md describes them.
+// The times and authors of revisions, and reverts. docs/store/history.md describes them.
 //
 //   History history(client->kv().core());
 //   auto revision = history.RevisionAt(absl::Now() - absl::Minutes(10));

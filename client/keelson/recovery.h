@@ -1,4 +1,4 @@
-// The calls with which a cluster is saved to a backup target and brought back (docs/recovery.md).
+// The calls with which a cluster is saved to a backup target and brought back (docs/data/recovery.md).
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-// Reads the `x-backup` keys of a project (docs/volume-backups.md).
+// Reads the `x-backup` keys of a project (docs/data/volume-backups.md).
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// The keys x-copies and x-size (docs/copies.md).
+// The keys x-copies and x-size (docs/data/copies.md).
 #pragma once
 
 #include <string>

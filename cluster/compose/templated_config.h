@@ -1,4 +1,4 @@
-// Reads a config with `x-template` (docs/templates.md).
+// Reads a config with `x-template` (docs/applications/templates.md).
 #pragma once
 
 #include <string>

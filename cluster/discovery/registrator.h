@@ -1,4 +1,4 @@
-// Reads the instances of a container from Registrator's variables and labels (docs/registry.md).
+// Reads the instances of a container from Registrator's variables and labels (docs/network/registry.md).
 #pragma once
 
 #include <optional>

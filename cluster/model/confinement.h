@@ -1,4 +1,4 @@
-// A confined application gets no access to its hosts (docs/sharing.md). Schedulers and agents
+// A confined application gets no access to its hosts (docs/security/sharing.md). Schedulers and agents
 // enforce these rules, and kvctl applies them early to explain a refusal.
 #pragma once
 

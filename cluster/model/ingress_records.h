@@ -19,7 +19,7 @@ void Describe(Fields<SealedValue>& field);
 // redirects, and keeps an access log.
 inline constexpr char kProxyFeature[] = "proxy";
 
-// How the proxies treat their clients (docs/load-balancers.md).
+// How the proxies treat their clients (docs/network/load-balancers.md).
 struct ProxySetting {
   // The addresses and ranges that may name a client: in `client_header`, or by the PROXY protocol.
   std::vector<std::string> trusted_proxies = {};

@@ -1,4 +1,4 @@
-// `x-schedule` of a service (docs/jobs.md). Such a service is stored with no replicas.
+// `x-schedule` of a service (docs/applications/jobs.md). Such a service is stored with no replicas.
 #pragma once
 
 #include <string>

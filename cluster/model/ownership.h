@@ -1,4 +1,4 @@
-// What applications can share, and the records that say who owns it (docs/sharing.md).
+// What applications can share, and the records that say who owns it (docs/security/sharing.md).
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// `x-ports` and `x-canary` of a service (docs/https.md).
+// `x-ports` and `x-canary` of a service (docs/network/https.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// A Mustache template over keys and the registry (docs/templates.md).
+// A Mustache template over keys and the registry (docs/applications/templates.md).
 #pragma once
 
 #include <string>

@@ -13,7 +13,7 @@
 
 namespace keelson::status {
 
-// docs/health.md describes each kind.
+// docs/applications/health.md describes each kind.
 enum class Kind {
   kNoQuorum,
   kStoreFull,

@@ -1,4 +1,4 @@
-# Makes keelson-0 the only member, after a majority has lost its volumes. Read docs/kubernetes.md first.
+# Makes keelson-0 the only member, after a majority has lost its volumes. Read docs/store/kubernetes.md first.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,5 +1,5 @@
 # Three members of a store in Kubernetes, from the image of `./dev image`. Pods reach it at keelson:2379.
-# docs/kubernetes.md has the commands, and describes the Helm chart, which adds TLS.
+# docs/store/kubernetes.md has the commands, and describes the Helm chart, which adds TLS.
 apiVersion: v1
 kind: Service
 metadata:

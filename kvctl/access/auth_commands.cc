@@ -155,7 +155,7 @@ std::vector<Command> AuthCommands() {
            .details =
                R"(The user root must exist. It gets the role root, which has all permissions. Give
 each program a user beforehand, because clients without one are refused from then on. `kvctl auth
-can-i` checks a user's permissions, and docs/users.md describes all steps.
+can-i` checks a user's permissions, and docs/security/users.md describes all steps.
 )",
            .examples = R"(  kvctl user add root                         asks for a password
   kvctl auth enable

@@ -167,7 +167,7 @@ std::string Advice(const absl::Status& status, const ParsedFlags& flags) {
   }
   if (absl::StrContains(text, "unknown service keelson.v1.Authority")) {
     return "This cluster does not issue certificates to users and hosts. Its members need `kvd "
-           "--cluster-secret-file` for that (docs/tls.md).";
+           "--cluster-secret-file` for that (docs/security/tls.md).";
   }
   if (absl::StrContains(text, "lease not found")) {
     return "The lease has expired or was revoked; `kvctl lease list` shows the active leases.";

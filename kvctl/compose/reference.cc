@@ -96,7 +96,8 @@ std::string ComposeReference() {
       "# The commands and flags of `kvctl compose`\n\nThis page covers Docker Compose ",
       kComposeVersion,
       ". It is generated from the table in `kvctl/compose`.\n[Scripts for Docker "
-      "Compose](compose-scripts.md) is the introduction.\n\n## Flags before the command\n",
+      "Compose](../applications/compose-scripts.md) is the introduction.\n\n## Flags before the "
+      "command\n",
       FlagTable(ComposeGlobalFlags()));
   for (const ComposeVerb& verb : ComposeVerbs()) {
     absl::StrAppend(&text, "\n## `", verb.name, verb.arguments.empty() ? "" : " ", verb.arguments,

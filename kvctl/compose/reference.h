@@ -10,7 +10,7 @@ namespace keelson::kvctl {
 std::string ComposeOverview();
 std::string ComposeVerbHelp(const ComposeVerb& verb);
 
-// Returns the text of docs/compose-reference.md.
+// Returns the text of docs/reference/compose-reference.md.
 std::string ComposeReference();
 
 // Breaks `text` into lines of at most 100 columns. The first line continues at column `indent`, and

@@ -159,7 +159,7 @@ void TellOfPeople(Invocation& invocation, int64_t left_out) {
   if (left_out == 0) return;
   invocation.err() << "kvctl: " << left_out
                    << " of these keys hold the identities of the old cluster; "
-                   << "they were left out (docs/tls.md)\n";
+                   << "they were left out (docs/security/tls.md)\n";
 }
 
 // A failure on the way: nothing is wrong with what was stored before, and again does no harm.

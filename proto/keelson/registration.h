@@ -1,4 +1,4 @@
-// The record of a program that has registered itself (docs/registry.md). kvd, libkeelson and the
+// The record of a program that has registered itself (docs/network/registry.md). kvd, libkeelson and the
 // agents all validate it by these rules.
 #pragma once
 

@@ -84,7 +84,7 @@ struct NodeStatus {
   uint64_t snapshot_received_bytes = 0;
 };
 
-// Damage of this member's own data (docs/repair.md).
+// Damage of this member's own data (docs/store/repair.md).
 struct RepairStatus {
   bool store_damaged = false;  // until the member has returned to service
   bool stays_out = false;      // it has needed too many repairs

@@ -1,4 +1,4 @@
-// Registration of services over HTTP (docs/registry.md):
+// Registration of services over HTTP (docs/network/registry.md):
 //
 //   PUT /registry/SERVICE/ID {"address": "192.0.2.7", "port": 5432, "ttl": 30}
 //   GET and DELETE of the same path

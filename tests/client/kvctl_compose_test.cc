@@ -125,7 +125,7 @@ TEST(ComposeLineTest, TheVersionHasTheFormThatScriptsParse) {
 }
 
 TEST(ComposeLineTest, TheManualAndTheHelpAreMadeFromTheTable) {
-  keelson::testing::ExpectGolden("docs/compose-reference.md", ComposeReference());
+  keelson::testing::ExpectGolden("docs/reference/compose-reference.md", ComposeReference());
   EXPECT_THAT(RunWith({"compose"}).out, HasSubstr("--project-directory"));
   EXPECT_THAT(RunWith({"compose", "up", "--help"}).out, HasSubstr("--exit-code-from SERVICE"));
 }

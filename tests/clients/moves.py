@@ -1,4 +1,4 @@
-"""Moves the clients of a balancer from three members of etcd to Keelson and back, as docs/following.md says."""
+"""Moves the clients of a balancer from three members of etcd to Keelson and back, as docs/migrate/following.md says."""
 
 import contextlib
 import os

@@ -134,7 +134,7 @@ TEST(NormaliseTest, ATokenIsReplacedByItsFormAndReturned) {
 
 // The names in backticks in the first column of the table.
 std::set<std::string> NamesInTheManual() {
-  std::ifstream file("docs/differences.md");
+  std::ifstream file("docs/migrate/differences.md");
   EXPECT_TRUE(file.is_open()) << "run from the root of the repository";
   std::set<std::string> names;
   for (std::string line; std::getline(file, line);) {

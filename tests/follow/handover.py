@@ -1,4 +1,4 @@
-"""One switch under faults, by an operator who does what docs/following.md says."""
+"""One switch under faults, by an operator who does what docs/migrate/following.md says."""
 
 import collections
 import contextlib

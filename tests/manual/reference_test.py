@@ -46,7 +46,7 @@ def program_page(program: str, *commands: str) -> list[str]:
 
 def undocumented_metrics() -> list[str]:
     sources = Path("server/kvd/metrics.cc").read_text() + Path("cluster/agent/monitors/agent_metrics.cc").read_text()
-    manual = (REFERENCE / "metrics.md").read_text() + Path("docs/repair.md").read_text()
+    manual = (REFERENCE / "metrics.md").read_text() + Path("docs/store/repair.md").read_text()
     names = re.findall(r'"(keelson_\w+)"', sources)
     assert names, "the metrics have moved to other files"
     return [name for name in names if f"`{name}`" not in manual]

@@ -30,7 +30,7 @@ def the_tarball_needs_no_package(machine: Machine, page: Page) -> None:
     machine.wait_for_store(10)
     machine.type("kvctl put greeting hello; kvagent --version; systemctl stop by-hand; test -d default.etcd")
     machine.run("systemd-analyze", "verify", "--man=no", "kvd.service")
-    platforms = Page("docs/platforms.md")
+    platforms = Page("docs/start/platforms.md")
     for beginning in ("systemd-sysusers", "mkdir ", "cp ", "systemctl enable"):
         machine.type(platforms.line(beginning))
     machine.type("kvctl put greeting hello; systemctl disable --now kvd; userdel keelson")
@@ -76,7 +76,7 @@ def a_removal_keeps_the_data(machine: Machine) -> None:
 
 
 def data_moves_from_etcd_and_back(machine: Machine) -> None:
-    page = Page("docs/from-etcd.md")
+    page = Page("docs/migrate/from-etcd.md")
     machine.type("apt install etcd-server etcd-client; etcdctl put from etcd")
     for beginning in ("etcdctl snapshot save", "systemctl disable", "apt install", "kvd snapshot status",
                       "systemctl stop kvd", "mv ", "kvd snapshot restore", "chown", "systemctl start"):
@@ -99,7 +99,7 @@ def main() -> None:
                         help="the server package to upgrade from (default: today's under a lower number)")
     options = parser.parse_args()
     build = options.build.resolve()
-    page = Page("docs/operating.md")
+    page = Page("docs/store/operating.md")
     with tempfile.TemporaryDirectory(prefix="keelson-debian-") as directory, three_namespaces() as networks:
         scratch = Path(directory)
         origin = scratch / "origin"
@@ -121,7 +121,7 @@ def main() -> None:
                         for number, network in enumerate(networks, 1)]
             operating.follow(page, machines, options.older or renumbered(build, scratch / "older"))
     page.require_all_taken()
-    print("packages: the commands of docs/operating.md and docs/from-etcd.md work as printed")
+    print("packages: the commands of docs/store/operating.md and docs/migrate/from-etcd.md work as printed")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Every command of docs/operating.md, typed as printed on three machines that have our packages."""
+"""Every command of docs/store/operating.md, typed as printed on three machines that have our packages."""
 
 import json
 import shutil

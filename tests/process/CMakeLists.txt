@@ -43,7 +43,7 @@ if(KEELSON_WITH_GRPC)
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   add_test(NAME request_id_example_test
     COMMAND ${Python3_EXECUTABLE} tests/process/readme_session_test.py ${CMAKE_BINARY_DIR}/bin
-            docs/reads-and-writes.md "Was my write applied?"
+            docs/store/reads-and-writes.md "Was my write applied?"
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   add_test(NAME member_life_test
     COMMAND ${Python3_EXECUTABLE} tests/process/member_life_test.py ${CMAKE_BINARY_DIR}/bin

@@ -1,6 +1,6 @@
 """A cluster that is its own certificate authority: identity_test.py BIN, from the repository's root.
 
-Also runs the ten commands of docs/tls.md as they are printed.
+Also runs the ten commands of docs/security/tls.md as they are printed.
 """
 
 import re
@@ -173,7 +173,7 @@ class IdentityTest(TlsMembers):
         self.assertIn("`kvctl login` with a token", stranger.stderr)
 
     def test_the_commands_of_the_page_run_as_printed(self) -> None:
-        section = Path("docs/tls.md").read_text().split("## Three members in ten commands")[1]
+        section = Path("docs/security/tls.md").read_text().split("## Three members in ten commands")[1]
         commands = re.findall(r"^    \$ (.*)$", section.split("\n## ")[0], re.MULTILINE)
         self.assertEqual(len(commands), 10)
         printed = ["2379", "22379", "32379", "2380", "22380", "32380"]

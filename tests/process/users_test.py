@@ -1,4 +1,4 @@
-"""docs/users.md runs as printed: users_test.py BIN, from the repository's root.
+"""docs/security/users.md runs as printed: users_test.py BIN, from the repository's root.
 
 The commands of "Ten commands" are typed at a terminal, which also shows that it does not show passwords.
 """
@@ -22,7 +22,7 @@ QUESTION = re.compile(r"(Password of \w+|New password of \w+|The same again): $"
 
 
 def commands() -> list[str]:
-    section = Path("docs/users.md").read_text().split("## Ten commands\n")[1].split("\n## ")[0]
+    section = Path("docs/security/users.md").read_text().split("## Ten commands\n")[1].split("\n## ")[0]
     return re.findall(r"^    \$ (.*)$", section, re.MULTILINE)
 
 
@@ -48,7 +48,7 @@ def type_in(command: str, environment: dict[str, str]) -> tuple[int, str]:
 def main() -> None:
     binaries = Path(sys.argv[1]).resolve()
     steps = commands()
-    deploy.expect("docs/users.md has ten commands", len(steps) == 10, steps)
+    deploy.expect("docs/security/users.md has ten commands", len(steps) == 10, steps)
     with tempfile.TemporaryDirectory(prefix="kvd-users-") as scratch:
         client, peer = deploy.free_ports(range(31210, 31212))
         urls = {"listen-client-urls": client, "advertise-client-urls": client,

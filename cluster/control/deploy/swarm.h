@@ -1,4 +1,4 @@
-// Gives services the meaning that `docker stack deploy` gives them (docs/swarm.md).
+// Gives services the meaning that `docker stack deploy` gives them (docs/migrate/swarm.md).
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// The number of copies of an application's volumes (docs/copies.md).
+// The number of copies of an application's volumes (docs/data/copies.md).
 #pragma once
 
 #include <functional>

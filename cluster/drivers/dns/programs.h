@@ -12,7 +12,7 @@ namespace keelson::dns {
 // `secret` is the TSIG key in base64.
 std::unique_ptr<Zone> Rfc2136Zone(std::string name, model::DnsZone record, std::string secret);
 
-// docs/dns.md describes the variables that the command gets.
+// docs/network/dns.md describes the variables that the command gets.
 std::unique_ptr<Zone> CommandZone(std::string name, std::string command, std::string secret);
 
 // Runs an admin's shell command for at most 30 s, with `secret` on its standard input. The

@@ -1,4 +1,4 @@
-// Finds the instances that a name below service.keelson stands for (docs/registry.md).
+// Finds the instances that a name below service.keelson stands for (docs/network/registry.md).
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-# The manual is docs/kubernetes.md.
+# The manual is docs/store/kubernetes.md.
 
 # The number of members, from 3 to 5.
 replicas: 3

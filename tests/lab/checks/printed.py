@@ -1,4 +1,4 @@
-"""Every command of docs/containers.md, typed as printed."""
+"""Every command of docs/applications/containers.md, typed as printed."""
 
 import shlex
 import subprocess
@@ -55,7 +55,7 @@ def join_again(lab: Lab, page: Page, shop: Project) -> None:
 @check("manual",
        "the commands of the manual work as printed")
 def the_manual_works(lab: Lab, _: int) -> str:
-    page = Page(str(REPOSITORY / "docs/containers.md"))
+    page = Page(str(REPOSITORY / "docs/applications/containers.md"))
     shop = Project(lab, "printed", SHOP)
     join_again(lab, page, shop)
     for command, expected in {"plan": "web", "up": "", "ps": "db", "why": "h1", "exec": "rows", "cp": "",

@@ -1,4 +1,4 @@
-"""The procedures of docs/emergencies.md, as printed, from a computer that has only kvctl and SSH."""
+"""The procedures of docs/operations/emergencies.md, as printed, from a computer that has only kvctl and SSH."""
 
 import re
 import secrets
@@ -52,7 +52,7 @@ def break_agent(part: str, root: Path) -> None:
 class Drill:
     def __init__(self, made: Cloud) -> None:
         self.cloud, self.site, self.shop = made, made.site, made.shop
-        self.page = Page(str(REPOSITORY / "docs/emergencies.md"))
+        self.page = Page(str(REPOSITORY / "docs/operations/emergencies.md"))
         self.members = list(self.site.machines)
 
     def enter(self, beginning: str, machine: RentedMachine | None = None, check: bool = True) -> Done:
@@ -140,7 +140,7 @@ class Drill:
         self.enter("kvctl node add root@b", machine)
 
     def replace_stolen_keys(self) -> None:
-        """Follows docs/tls.md and docs/tunnel.md. The secret's old line would go after two weeks."""
+        """Follows docs/security/tls.md and docs/network/tunnel.md. The secret's old line would go after two weeks."""
         self.shell("kvctl ca rotate --distrust-former")
         old, new = self.members[0].path(SECRET).read_text().strip(), secrets.token_hex(32)
         for lines in (f"{old} {new}", f"{new} {old}"):

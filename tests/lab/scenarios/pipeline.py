@@ -1,4 +1,4 @@
-"""The recipe of docs/ci.md, as printed."""
+"""The recipe of docs/applications/ci.md, as printed."""
 
 import re
 from pathlib import Path
@@ -12,7 +12,7 @@ from lab.project import Project
 
 @scenario("pipeline", "a pipeline deploys from fresh runners with one token, also after a host is removed")
 def pipeline(programs: Path) -> str:
-    preparation, job = re.findall(r"(?s)```sh\n(.*?)```", (REPOSITORY / "docs/ci.md").read_text())
+    preparation, job = re.findall(r"(?s)```sh\n(.*?)```", (REPOSITORY / "docs/applications/ci.md").read_text())
     with Lab(programs) as lab:
         make_images(lab)
         lab.kvctl("user", "add", "root", "--no-password")

@@ -150,7 +150,7 @@ def interrupt_recovery(lab: Lab, at_line: str, *flags: str) -> None:
 
 
 def open_with_restic(target: Target) -> None:
-    """Follows docs/recovery.md."""
+    """Follows docs/data/recovery.md."""
     user = target.lab.user
     target.restic("cluster", "restore", "--no-lock", "latest", "--tag", "kind=store", "--target", "/tmp/s")
     user.run("kvd", "snapshot", "restore", "/tmp/s/store.db", "--data-dir", "/tmp/s/data")

@@ -1,4 +1,4 @@
-"""The released version is set up as docs/setup-by-hand.md says, and `kvctl upgrade` then upgrades it."""
+"""The released version is set up as docs/start/setup-by-hand.md says, and `kvctl upgrade` then upgrades it."""
 
 import re
 import shutil
@@ -54,7 +54,7 @@ def break_server(part: str, root: Path) -> None:
 
 def follow_manual(site: Provider, packages: Path, omit: str = "") -> None:
     """The page is one shell session on the user's computer."""
-    script = "\n".join(Page(str(REPOSITORY / "docs/setup-by-hand.md")).lines).replace(omit, "")
+    script = "\n".join(Page(str(REPOSITORY / "docs/start/setup-by-hand.md")).lines).replace(omit, "")
     site.user.run("env", f"--chdir={packages}", "bash", "-eo", "pipefail", "-c",
                   script.replace("10.0.0.", "10.99.0.1"), timeout=1200)
     wait_until("the hosts are ready", lambda: site.kvctl("node", "ls").stdout.count(" ready ") == 3, 120)

@@ -6,7 +6,8 @@
 //   access.GrantRole("root", "root");
 //   access.Enable();                             // from now on everybody needs a user
 //
-// Who makes a change needs the role root, once authentication is on. docs/security/users.md explains it all.
+// Who makes a change needs the role root, once authentication is on. docs/security/users.md
+// explains it all.
 #pragma once
 
 #include <cstdint>

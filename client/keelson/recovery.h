@@ -1,4 +1,5 @@
-// The calls with which a cluster is saved to a backup target and brought back (docs/data/recovery.md).
+// The calls with which a cluster is saved to a backup target and brought back
+// (docs/data/recovery.md).
 #pragma once
 
 #include <memory>

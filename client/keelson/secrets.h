@@ -1,6 +1,6 @@
 // Secrets of the applications that a Keelson cluster runs: encrypted where they are deployed, and
-// readable only on hosts whose containers use them (docs/applications/containers.md). The cluster's members give
-// the keys and never see a content.
+// readable only on hosts whose containers use them (docs/applications/containers.md). The cluster's
+// members give the keys and never see a content.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,5 @@
-// The keys x-schedule (docs/applications/jobs.md), x-ports and x-canary (docs/network/https.md) of services.
+// The keys x-schedule (docs/applications/jobs.md), x-ports and x-canary (docs/network/https.md) of
+// services.
 #pragma once
 
 #include <string>

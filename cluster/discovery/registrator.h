@@ -1,4 +1,5 @@
-// Reads the instances of a container from Registrator's variables and labels (docs/network/registry.md).
+// Reads the instances of a container from Registrator's variables and labels
+// (docs/network/registry.md).
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
-// A confined application gets no access to its hosts (docs/security/sharing.md). Schedulers and agents
-// enforce these rules, and kvctl applies them early to explain a refusal.
+// A confined application gets no access to its hosts (docs/security/sharing.md). Schedulers and
+// agents enforce these rules, and kvctl applies them early to explain a refusal.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
-// The record of a program that has registered itself (docs/network/registry.md). kvd, libkeelson and the
-// agents all validate it by these rules.
+// The record of a program that has registered itself (docs/network/registry.md). kvd, libkeelson
+// and the agents all validate it by these rules.
 #pragma once
 
 #include <algorithm>

@@ -20,8 +20,8 @@ bool SomeLogHasLostItsEnd(SimCluster& cluster);
 bool StoreHasLastIntactCopy(SimCluster& cluster, SimMember& member);
 // Whether only `victim` and the member with the damaged store hold some committed entries.
 bool HasLastIntactCopy(SimCluster& cluster, SimMember& victim);
-// Whether the cluster has stopped as docs/store/repair.md requires: the only copy of an entry that may
-// record a voter's disk is damaged, and the intact members are a quorum only with that voter.
+// Whether the cluster has stopped as docs/store/repair.md requires: the only copy of an entry that
+// may record a voter's disk is damaged, and the intact members are a quorum only with that voter.
 bool StoppedForDamagedDiskRecord(SimCluster& cluster);
 
 class LogDamage {

@@ -1,6 +1,7 @@
 """The manual keeps to the product: manual_test.py BIN, from the repository's root.
 
 Every link of every page leads somewhere, and each line with kvctl or kvd names commands and flags that exist.
+The index reaches every page of the manual, and no page names a commit.
 """
 
 import re
@@ -13,6 +14,11 @@ LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 PAGES = [Path(name) for name in subprocess.run(
     ["git", "ls-files", "-co", "--exclude-standard", "*.md"], capture_output=True, text=True,
     check=True).stdout.split() if Path(name).exists()]
+MANUAL = [page for page in PAGES if page.parts[0] == "docs"]
+INDEX = Path("docs/README.md")
+KVCTL_INDEX = Path("docs/reference/kvctl.md")  # Generated, like the pages that it lists.
+# A word with both letters and figures, as long as git prints a hash. The ids of members and leases have 16 digits.
+HASH = re.compile(r"(?<![\w/@:=-])(?=[a-f]*\d)(?=\d*[a-f])(?:[0-9a-f]{7,12}|[0-9a-f]{40})(?![\w-])")
 
 
 def anchors(page: Path) -> set[str]:
@@ -21,16 +27,36 @@ def anchors(page: Path) -> set[str]:
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
+def local_links(page: Path) -> list[str]:
+    targets = LINK.findall(re.sub(r"`[^`]*`", "", page.read_text()))
+    return [target for target in targets if not re.match(r"[a-z]+:", target)]
+
+
 def broken_links(page: Path) -> list[str]:
     broken = []
-    for target in LINK.findall(re.sub(r"`[^`]*`", "", page.read_text())):
-        if re.match(r"[a-z]+:", target):
-            continue
+    for target in local_links(page):
         name, _, anchor = target.partition("#")
         other = page.parent / name if name else page
         if not other.exists() or (anchor and anchor not in anchors(other)):
             broken.append(f"{page}: {target}")
     return broken
+
+
+def unlisted_pages() -> list[str]:
+    def listed(index: Path) -> set[Path]:
+        return {(index.parent / target.partition("#")[0]).resolve() for target in local_links(index)}
+
+    def index_of(page: Path) -> Path:
+        return KVCTL_INDEX if page.match("reference/kvctl-*.md") else INDEX
+
+    return [f"{page}: {index_of(page)} does not list it" for page in MANUAL
+            if page != INDEX and page.resolve() not in listed(index_of(page))]
+
+
+def commit_hashes(page: Path) -> list[str]:
+    """Code blocks are exempt, because their output has the ids of members and containers."""
+    prose = re.sub(r"(?ms)^```.*?^```|^    [^\n]*", "", page.read_text())
+    return [f"{page}: {found} looks like a commit; name the version, 0.1.N" for found in HASH.findall(prose)]
 
 
 def commands(page: Path) -> list[str]:
@@ -77,6 +103,8 @@ class Programs:
 def main() -> int:
     programs = Programs(Path(sys.argv[1]).resolve())
     findings = [link for page in PAGES for link in broken_links(page)]
+    findings += unlisted_pages()
+    findings += [found for page in (Path("README.md"), *MANUAL) for found in commit_hashes(page)]
     seen = 0
     for page in PAGES:
         for line in commands(page):

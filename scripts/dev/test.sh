@@ -32,7 +32,8 @@ test_fast() { need zsh fish rsync restic openssh-client; build release --target 
 test_servers() { need_peers; need_browser; need python3-kazoo haproxy curl zstd restic openssh-client openssl iproute2 nftables iptables python3-dnspython; build release --target process_tests; run_ctest release process -j 3; }
 test_versions() { need openssh-client iproute2 nftables iptables python3-dnspython; build release --target rsync_test restic_test net_process; python3 -B tests/versions.py build/release/bin "$@"; }
 test_etcd() { need_peers; build release --target etcd_tests; run_ctest release etcd -j 2; }
-test_switches() { need_peers; python3 -B tests/follow/switches_test.py build/release/bin 50; }
+test_rollback() { build release --target kvd kvctl; python3 -B tests/released/rollback_test.py build/release/bin; }
+test_switches() { need_peers; build release --target kvd kvctl; python3 -B tests/follow/switches_test.py build/release/bin 50; }
 test_process() { test_servers; test_etcd; }
 test_outside() { need zstd make; build release --target outside_tests; run_ctest release outside "$@"; }
 test_sim() { test_raft_bugs; run_sim --ci; run_sim --standby --ci; run_hosts_sim --ci; }
@@ -63,22 +64,26 @@ await_seeds() {
 
 test_asan() { build asan --target fast_tests kvd net_process; run_ctest asan fast; sanitized_server asan; }
 
-# These suites take most of the sanitizers' time. CI runs them in the release build only.
-readonly slow_suites='^(control_test|mvcc_test|node_test|raft_randomized_test|schedule_test|sim_s.*|snapshot_test|trash_cases_test|wal_crash_test)$'
-build_quick_asan() {
-  local name targets=()
-  build asan --target kvd net_process fuzzers
-  for name in $(ctest --test-dir build/asan -N -L fast -E "$slow_suites" | awk '/Test +#/ { print $3 }'); do
-    [ ! -f "build/asan/bin/$name" ] || targets+=("$name")
-  done
-  build asan --target "${targets[@]}"
+# CI runs a whole kvd, the network process and the fuzz targets under ASan, and these suites, which
+# cover the agent and the code that reads the network. The other suites cost more than CI has.
+readonly quick_suites=(containers_test cluster_net_test cluster_net_relay_test protocols_test rpc_session_test tls_test)
+readonly quick_asan=(kvd net_process fuzzers "${quick_suites[@]}")
+
+# The compiler uses the processor time that the next parts leave. test_quick_asan waits for its lock.
+start_asan_build() {
+  need_sanitizers
+  env --default-signal=INT KEELSON_JOBS="$jobs" chrt --idle 0 ./dev build asan --target "${quick_asan[@]}" >build/asan.log 2>&1 &
 }
-test_quick_asan() { run_ctest asan fast -E "$slow_suites"; sanitized_server asan; }
-test_slow_asan() { build asan --target fast_tests; run_ctest asan fast -R "$slow_suites"; }
+test_quick_asan() {
+  build asan --target "${quick_asan[@]}"
+  run_ctest asan fast -R "^($(IFS='|'; echo "${quick_suites[*]}"))$"
+  sanitized_server asan
+}
 test_tsan() { build tsan --target thread_tests kvd net_process; run_ctest tsan thread; sanitized_server tsan; }
 
 # test_containers OPTIONS: in a shell of its own, because cmd_containers never returns.
 test_containers() { (cmd_containers "$@"); }
+test_machines() { (cmd_machines --checks); }
 
 # Toolchains of other languages are not installed: what lacks its own is skipped, and says so.
 test_clients() {
@@ -193,12 +198,12 @@ test_the_rest() {
   part 'new code' check_new_code
   part 'reference' cmd_docs
   part 'build the rest' build release
+  start_asan_build
   part 'oldest rsync, newer nft' test_versions --quick
   part 'against etcd' test_etcd
   part 'library from outside' test_outside -E fetch_content
   part 'containers' test_containers --brief --checks "$(IFS=,; echo "${ci_checks[*]}")"
   part 'packages' test_release --dont-check-part documentation/manual,binaries/spelling,libraries/embedded
-  part 'build ASan, UBSan, fuzzers' build_quick_asan
   part 'sanitized tests' test_quick_asan
   part 'fuzz targets' test_fuzz 5
   part 'the rest of the seeds' await_seeds
@@ -211,32 +216,71 @@ test_kubernetes() {
   python3 -Bu tests/helm_chart.py build/release/bin "$(ls -t build/release/packages/*-image.tar | head -n 1)"
 }
 
+# fingerprint [PATHSPEC...]: a hash of the content of these files, whether it is committed or not.
+fingerprint() {
+  git ls-files -coz --exclude-standard -- "$@" | sort -zu | { xargs -0 sha256sum 2>/dev/null || true; } | sha256sum | cut -c -12
+}
+
+# A part that has passed counts until the product changes. One that has failed gets no second try
+# until any file changes. The two labs keep the result of each check in the same way.
+open_long_results() {
+  KEELSON_PASSED=$PWD/build/long/passed-$(fingerprint ':!tests' ':!bench' ':!docs' ':!*.md' ':!dev' ':!scripts/dev')
+  KEELSON_FAILED=$PWD/build/long/failed-$(fingerprint)
+  export KEELSON_PASSED KEELSON_FAILED
+  mkdir -p "$KEELSON_PASSED" "$KEELSON_FAILED"
+  say "the results are kept in build/long; remove it to start from the beginning"
+}
+
+# long_part NAME COMMAND...
+long_part() {
+  if [ -f "$KEELSON_PASSED/$1" ]; then
+    summary+=("$(cat "$KEELSON_PASSED/$1") earlier")
+  elif [ -f "$KEELSON_FAILED/$1" ]; then
+    summary+=("$(cat "$KEELSON_FAILED/$1") earlier")
+    failed=1
+  else
+    part "$@"
+    [ -z "$interrupted" ] || exit 130
+    local directory=$KEELSON_FAILED
+    [[ ${summary[-1]} != *passed ]] || directory=$KEELSON_PASSED
+    echo "${summary[-1]}" >"$directory/$1"
+  fi
+}
+
+test_all_seeds() {
+  build release --target keelson_sim keelson_hosts_sim
+  start_seeds --ci --ci
+  await_seeds
+}
+
 # Everything that test_usual and test_the_rest leave out, or run only briefly.
 test_long() {
   max_edited_sources=0
   need lld
   rm -f build/*/ctest-*.log
-  part 'build release' build release --target kvd kvctl kvagent keelson_sim keelson_hosts_sim
-  start_seeds --ci --ci
-  part 'all container checks' test_containers --checks
-  part 'versions of programs' test_versions
-  part 'Helm chart' test_kubernetes
-  part 'upgrade and rollback' python3 tests/released/rollback_test.py build/release/bin
-  part '50 switches' test_switches
-  part 'packages and manual' cmd_package --test
-  part 'library by FetchContent' test_outside -R fetch_content
-  part 'clients of other languages' test_clients
-  part 'the rest of the seeds' await_seeds
-  part 'deliberate bugs of Raft' test_raft_bugs
-  part 'deliberate bugs of the store' run_mutants keelson_sim
-  part 'deliberate bugs of hosts' run_mutants keelson_hosts_sim
-  part 'slow suites under ASan' test_slow_asan
-  part 'TSan' test_tsan
-  part 'arm64' test_arm64
-  part 'sources on other systems' test_sources
-  part 'sources for macOS' test_macos
-  part 'README on Debian 13' test_readme
-  part 'fuzz targets' test_fuzz 30
+  open_long_results
+  interrupted=
+  trap 'interrupted=1' INT
+  long_part 'all container checks' test_containers --checks
+  long_part 'emulated machines' test_machines
+  long_part 'all seeds' test_all_seeds
+  long_part 'versions of programs' test_versions
+  long_part 'Helm chart' test_kubernetes
+  long_part 'upgrade and rollback' test_rollback
+  long_part '50 switches' test_switches
+  long_part 'packages and manual' cmd_package --test
+  long_part 'library by FetchContent' test_outside -R fetch_content
+  long_part 'clients of other languages' test_clients
+  long_part 'deliberate bugs of Raft' test_raft_bugs
+  long_part 'deliberate bugs of the store' run_mutants keelson_sim
+  long_part 'deliberate bugs of hosts' run_mutants keelson_hosts_sim
+  long_part 'all suites under ASan' test_asan
+  long_part 'TSan' test_tsan
+  long_part 'arm64' test_arm64
+  long_part 'sources on other systems' test_sources
+  long_part 'sources for macOS' test_macos
+  long_part 'README on Debian 13' test_readme
+  long_part 'fuzz targets' test_fuzz 30
 }
 
 summarize() {

@@ -9,6 +9,7 @@ from lab.check import all_checks
 from lab.cluster import HOSTS
 from lab.commands import Failure
 from lab.engines import DEBIAN_12, ENGINES
+from lab.progress import Progress
 from lab.runner import Runner
 from lab.showcase import show
 
@@ -53,7 +54,7 @@ def main() -> int:
         if not options.checks:
             show(programs)
             return 0
-        runner = Runner(programs, [ENGINES[name] for name in options.engines], options.brief)
+        runner = Runner(programs, [ENGINES[name] for name in options.engines], options.brief, Progress.of_long_test("lab"))
         return 0 if runner.run([checks[name] for name in options.checks]) else 1
     except KeyboardInterrupt:
         return 130

@@ -14,6 +14,7 @@ from lab.cluster import Lab
 from lab.commands import Failure, say
 from lab.demo import make_images
 from lab.engines import Engine
+from lab.progress import Progress
 
 CALM_CHECKS_AT_ONCE = 4
 LINES_OF_A_CAUSE = 25
@@ -58,15 +59,19 @@ def attempt(check: Check, action: Callable[[], str]) -> Result:
 class Runner:
     """The checks share one lab. A check that fails or spoils the lab is followed by a new one."""
 
-    def __init__(self, programs: Path, engines: Sequence[Engine], brief: bool) -> None:
+    def __init__(self, programs: Path, engines: Sequence[Engine], brief: bool,
+                 progress: Progress = Progress()) -> None:
         self._programs = programs
         self._engines = engines
         self._brief = brief
         self._lab: Lab | None = None
         self._results: list[Result] = []
+        self._progress = progress
 
     def run(self, checks: Sequence[Check]) -> bool:
         """Returns whether no check failed."""
+        has_passed_so_far = self._progress.report_earlier_results([check.name for check in checks])
+        checks = [check for check in checks if self._progress.is_open(check.name)]
         try:
             for check in checks:
                 if check.alone:
@@ -80,7 +85,7 @@ class Runner:
         print("", *(result for result in self._results if result not in failed), sep="\n", flush=True)
         for result in failed:  # Failures come last, because often only the end of a log is kept.
             print("", *result.detail.splitlines()[:LINES_OF_A_CAUSE], result, sep="\n", flush=True)
-        return not failed
+        return has_passed_so_far and not failed
 
     def _engines_of(self, check: Check) -> tuple[Engine, ...]:
         return check.engines or tuple(self._engines)
@@ -114,7 +119,7 @@ class Runner:
         try:
             lab.clean()
         except Failure as failure:
-            self._report(Result(f"cleanup of {checks[-1].name}", Outcome.FAILED, 0, str(failure)), lab)
+            self._report(Result(checks[-1].name, Outcome.FAILED, 0, f"in the cleanup: {failure}"), lab)
             self._drop_lab()
 
     def _run_in(self, lab: Lab, check: Check) -> Result:
@@ -128,6 +133,7 @@ class Runner:
 
     def _report(self, result: Result, lab: Lab | None = None) -> None:
         self._results.append(result)
+        self._progress.record(result.name, result.outcome != Outcome.FAILED, str(result))
         if result.outcome == Outcome.FAILED:
             print(result.detail, lab.last_words(8) if lab else "", sep="\n")
         print(result, flush=True)

@@ -2,11 +2,13 @@
 
 import contextlib
 import io
+import tempfile
 import unittest
 from pathlib import Path
 
 from lab.check import Alone, Check, KnownFault
 from lab.commands import Failure, require
+from lab.progress import Progress
 from lab.runner import Runner
 
 FAULT = KnownFault("the agent ignores events", symptom="no event")
@@ -58,3 +60,20 @@ class RunnerTest(unittest.TestCase):
         succeeds, output = verdict(lambda _: "", fault=FAULT)
         self.assertFalse(succeeds)
         self.assertIn("remove its known fault", output)
+
+    def test_a_resumed_run_repeats_no_check_that_has_ended_and_keeps_its_failures(self) -> None:
+        calls = []
+
+        def sample(name: str) -> Check:
+            def function(_: Path) -> str:
+                calls.append(name)
+                require(name != "bad", "it is broken")
+                return ""
+            return Check(name, "a sample", alone=function)
+
+        with tempfile.TemporaryDirectory() as directory, contextlib.redirect_stdout(io.StringIO()):
+            progress = Progress(Path(directory, "passed"), Path(directory, "failed"))
+            verdicts = [Runner(Path(), [], True, progress).run([sample(name) for name in names])
+                        for names in (["good", "bad"], ["good", "bad", "later"], ["good", "later"])]
+        self.assertEqual(calls, ["good", "bad", "later"])
+        self.assertEqual(verdicts, [False, False, True])

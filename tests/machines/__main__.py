@@ -10,6 +10,7 @@ from pathlib import Path
 
 from lab.check import Check
 from lab.commands import Failure, say
+from lab.progress import Progress
 from lab.runner import Outcome, attempt
 from machines import (  # noqa: F401 (They declare scenarios.)
     copy_scenarios,
@@ -84,16 +85,18 @@ class Guests:
 
 
 def run_all(scenarios: list[Scenario], product: Product, image: Path, rounds: int | None) -> bool:
-    results = []
+    results, progress = [], Progress.of_long_test("machines")
+    has_passed_so_far = progress.report_earlier_results([one.name for one in scenarios])
     with contextlib.closing(Guests(product, image)) as guests:
-        for one in scenarios:
+        for one in [one for one in scenarios if progress.is_open(one.name)]:
             say(f"{one.name}: {one.what}")
             result = attempt(Check(one.name, one.what),
                              functools.partial(guests.run, one, rounds or one.rounds or 1))
             print(f"{result.outcome.value} {result.detail}", flush=True)
+            progress.record(one.name, result.outcome == Outcome.PASSED, str(result))
             results.append(result)
     print("", *results, sep="\n")
-    return all(result.outcome == Outcome.PASSED for result in results)
+    return has_passed_so_far and all(result.outcome == Outcome.PASSED for result in results)
 
 
 def main() -> int:

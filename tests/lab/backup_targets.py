@@ -16,7 +16,7 @@ from lab.cache import cached
 from lab.cluster import Lab
 from lab.commands import Done, Word, run, wait_until
 from lab.debian import unpacked
-from lab.machine import USER_ADDRESS
+from lab.machine import USER_ADDRESS, Machine
 
 RECOVERY_FILE = "/home/me/recovery.json"  # on the user's machine
 
@@ -44,9 +44,9 @@ class Target:
                                  f"{self.files}/{repository}", *words, check=check, timeout=300)
 
 
-def _wait_for_port(lab: Lab, port: int) -> None:
+def _wait_for_port(user: Machine, port: int) -> None:
     wait_until(f"a server listens on port {port}",
-               lambda: lab.user.run("ss", "-Hltn", f"sport = {port}").stdout, 60)
+               lambda: user.run("ss", "-Hltn", f"sport = {port}").stdout, 60)
 
 
 def directory(lab: Lab) -> Target:
@@ -56,23 +56,29 @@ def directory(lab: Lab) -> Target:
 
 
 def sftp(lab: Lab) -> Target:
-    """Starts OpenSSH's server. Mount a small tmpfs on `files` to get a target that fills up."""
+    """Mount a small tmpfs on `files` to get a target that fills up."""
+    location, *flags = start_sftp(lab.user)
+    return Target(lab, "sftp", location, "/srv/sftp", flags)
+
+
+def start_sftp(user: Machine) -> list[str]:
+    """Starts OpenSSH's server. Returns the location and the flags for `kvctl backup-target add`."""
     sshd = unpacked("sshd", "bookworm", ["openssh-server", "libwrap0"])
     home, port = "/srv/sshd", 2222
-    lab.user.sh(f"""set -e; mkdir -p {home} /srv/sftp /run/sshd; cd {home}
+    user.sh(f"""set -e; mkdir -p {home} /srv/sftp /run/sshd; cd {home}
         id sshd || useradd --system sshd
         id backups || useradd --system --password '*' --home-dir /srv/sftp backups
         chown backups /srv/sftp
         for key in host client; do [ -e $key ] || ssh-keygen -q -t ed25519 -N '' -f $key; done
         echo "[{USER_ADDRESS}]:{port} $(cat host.pub)" > known_hosts""")
-    lab.user.write(f"{home}/config", f"ListenAddress {USER_ADDRESS}:{port}\nHostKey {home}/host\n"
+    user.write(f"{home}/config", f"ListenAddress {USER_ADDRESS}:{port}\nHostKey {home}/host\n"
                    f"AuthorizedKeysFile {home}/client.pub\nPasswordAuthentication no\n"
                    "Subsystem sftp internal-sftp\nForceCommand internal-sftp\n")
-    lab.user.start("sftp", sshd / "usr/sbin/sshd", "-D", "-e", "-f", f"{home}/config",
+    user.start("sftp", sshd / "usr/sbin/sshd", "-D", "-e", "-f", f"{home}/config",
                    LD_LIBRARY_PATH=str(next(sshd.rglob("libwrap.so.0")).parent))
-    _wait_for_port(lab, port)
-    return Target(lab, "sftp", f"sftp://backups@{USER_ADDRESS}:{port}//srv/sftp", "/srv/sftp",
-                  ["--ssh-key", f"{home}/client", "--known-hosts", f"{home}/known_hosts"])
+    _wait_for_port(user, port)
+    return [f"sftp://backups@{USER_ADDRESS}:{port}//srv/sftp",
+            "--ssh-key", f"{home}/client", "--known-hosts", f"{home}/known_hosts"]
 
 
 def s3(lab: Lab) -> Target:
@@ -80,7 +86,7 @@ def s3(lab: Lab) -> Target:
     lab.user.run("mkdir", "-p", "/srv/s3/backups")
     lab.user.start("s3", lab.user.install(_rclone()), "serve", "s3", "/srv/s3", "--addr",
                    f"{USER_ADDRESS}:{port}", "--auth-key", f"{key},{secret}")
-    _wait_for_port(lab, port)
+    _wait_for_port(lab.user, port)
     return Target(lab, "s3", f"s3:http://{USER_ADDRESS}:{port}/backups", "/srv/s3/backups",
                   variables={"AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret})
 
@@ -94,7 +100,7 @@ def rest(lab: Lab) -> Target:
     lab.user.write("/srv/rest/.htpasswd", f"lab:{{SHA}}{digest}\n")
     lab.user.start("rest", lab.user.install(server), "--append-only", "--private-repos", "--path", "/srv/rest",
                    "--listen", f"{USER_ADDRESS}:{port}")
-    _wait_for_port(lab, port)
+    _wait_for_port(lab.user, port)
     return Target(lab, "rest", f"rest:http://{USER_ADDRESS}:{port}/lab", "/srv/rest/lab",
                   variables={"RESTIC_REST_USERNAME": "lab", "RESTIC_REST_PASSWORD": password})
 

@@ -5,7 +5,7 @@ keelson_library(keelson_net_core
        firewall/firewall_keeper.cc firewall/flows.cc ipv4.cc network_state.cc network_state_agent.cc
        links/overlay.cc links/probe_target.cc ports/proxy_header.cc dns/resolv_conf.cc
        firewall/service_addresses.cc firewall/service_rules.cc socket_address.cc ports/targets.cc
-       links/tunnel.cc process/watchdog.cc ports/client_address.cc firewall/flush_guard.cc
+       links/tunnel.cc process/watchdog.cc ports/client_address.cc
   DEPS keelson_base absl::status absl::statusor absl::strings absl::str_format absl::time)
 
 keelson_library(keelson_listeners SRCS ports/listeners.cc DEPS absl::strings)
@@ -18,5 +18,6 @@ keelson_library(keelson_net
        links/namespace_watch.cc links/netlink.cc network.cc process/network_control.cc links/ping.cc
        ports/port_holder.cc ports/port_sharing.cc process/program_id.cc ports/relay.cc ports/relay_pool.cc
        firewall/repair_timer.cc process/socket_stock.cc process/state_file.cc process/state_response.cc
-       process/state_saver.cc ports/udp_port.cc firewall/client_source_rule.cc
+       process/state_saver.cc ports/udp_port.cc firewall/client_source_rule.cc firewall/flush_guard.cc
+       firewall/nft_netlink.cc
   DEPS keelson_net_core keelson_listeners keelson_silence_watch keelson_subprocess keelson_worker_pool keelson_asio)

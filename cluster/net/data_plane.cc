@@ -17,12 +17,31 @@ void Collect(const absl::Status& status, std::vector<std::string>& problems) {
   if (!status.ok()) problems.emplace_back(ToStd(status.message()));
 }
 
+// A VPN or source routing may consult a table with a default route before the main one, as Tailscale
+// does for an exit node. This rule comes earlier, and accepts only routes to parts of the range.
+constexpr char kRulePriority[] = "1205";
+
+std::vector<std::string> AddRoutingRule(const Subnet& range) {
+  return {"ip",
+          "rule",
+          "add",
+          "pref",
+          kRulePriority,
+          "to",
+          range.Text(),
+          "lookup",
+          "main",
+          "suppress_prefixlength",
+          absl::StrCat(range.prefix)};
+}
+
 }  // namespace
 
 DataPlane::DataPlane(Commands& commands, FlowTable& flows, KernelTables& tables,
                      Interfaces interfaces, uint16_t dns_port)
     : commands_(commands),
       flows_(flows),
+      tables_(tables),
       interfaces_(std::move(interfaces)),
       engine_(commands, interfaces_, dns_port),
       firewall_(commands, tables, interfaces_) {}
@@ -37,6 +56,7 @@ std::vector<std::string> DataPlane::Reconcile(const NetworkState& state) {
   const auto firewall = firewall_.Reconcile(state, bridge.mac);
   Collect(firewall.status(), problems);
   if (!firewall.ok() || *firewall == FirewallKeeper::Found::kDamaged) flows_checked_.reset();
+  if (firewall.ok()) Collect(tables_.RestoreForwarding(), problems);
   if (!paths_ || !HaveSamePaths(*paths_, state)) {
     MendPaths(state, links, problems);
     firewall_.RecordListing();
@@ -49,6 +69,8 @@ std::vector<std::string> DataPlane::Reconcile(const NetworkState& state) {
 
 void DataPlane::MendPaths(const NetworkState& state, std::string_view links,
                           std::vector<std::string>& problems) {
+  // It fails if the rule exists, or if the kernel has no policy routing and so needs no rule.
+  commands_.Run(AddRoutingRule(state.range), "").IgnoreError();
   // The path that carries the traffic is complete before the other one is taken down.
   if (!state.encrypts()) Collect(MendOverlay(state), problems);
   tunnel_status_ = ReconcileTunnel(commands_, interfaces_, state, links);
@@ -109,6 +131,7 @@ std::vector<std::string> DataPlane::Remove() {
   std::vector<std::string> problems;
   paths_.reset();
   engine_.Remove();
+  commands_.Run({"ip", "rule", "del", "pref", kRulePriority, "lookup", "main"}, "").IgnoreError();
   Collect(firewall_.Remove(), problems);
   for (const std::string& device : {interfaces_.vxlan, interfaces_.tunnel}) {
     if (!commands_.Run({"ip", "link", "show", "dev", device}, "").ok()) continue;

@@ -49,6 +49,7 @@ class DataPlane {
 
   Commands& commands_;
   FlowTable& flows_;
+  KernelTables& tables_;
   const Interfaces interfaces_;
   EngineFirewall engine_;
   absl::Status tunnel_status_;

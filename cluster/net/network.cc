@@ -20,7 +20,6 @@
 #include "cluster/net/dns/dns_server.h"
 #include "cluster/net/events.h"
 #include "cluster/net/firewall/conntrack.h"
-#include "cluster/net/firewall/flush_guard.h"
 #include "cluster/net/firewall/kernel_watch.h"
 #include "cluster/net/firewall/repair_timer.h"
 #include "cluster/net/links/namespace_watch.h"
@@ -60,7 +59,6 @@ class NetworkProcess {
       : options_(options),
         core_(DescribeProcess(options.dns_port)),
         data_plane_(commands(), conntrack_, tables(), options.interfaces, options.dns_port),
-        flush_guard_(commands()),
         dns_(loop_, stock_, options.dns_port),
         registry_dns_(loop_, stock_, 0, DnsClients::kOtherMachines),
         front_door_(loop_, stock_, options.relay_threads),
@@ -113,7 +111,8 @@ class NetworkProcess {
   ControlCore core_;
   StateParser parser_;                       // of the worker thread
   DataPlane data_plane_;                     // of the worker thread
-  FlushGuard flush_guard_;                   // of the worker thread
+  absl::StatusOr<OwnedFd> flush_guard_;      // of the worker thread
+  Subnet guarded_;                           // of the worker thread
   std::shared_ptr<const DnsNames> current_;  // of the worker thread
   Problems told_;                            // of the worker thread
   DnsServer dns_;
@@ -196,7 +195,7 @@ void NetworkProcess::Act(const ControlSteps& steps) {
       saver_.Flush();  // The successor starts from the file.
       data_plane_.ExpectSuccessor();
       namespaces_.ExpectSuccessor();
-      flush_guard_.Release();
+      flush_guard_ = OwnedFd();
       Post([this, successor] { GiveTo(successor); });
     });
   }
@@ -240,8 +239,13 @@ Problems NetworkProcess::Reconcile() {
 void NetworkProcess::ServeAlone() {
   namespaces_.ForgetSuccessor();
   if (current_ == nullptr || !data_plane_.has_firewall()) return;
-  const absl::Status held = flush_guard_.Hold(current_->state().subnet);
-  if (!held.ok()) Log(std::string(ToStd(held.message())));
+  const Subnet& subnet = current_->state().subnet;
+  const absl::Status former = flush_guard_.status();
+  if (std::exchange(guarded_, subnet) == subnet && former.ok() && flush_guard_->ok()) return;
+  flush_guard_ = OwnedFd();  // The kernel removes the former table.
+  flush_guard_ = tables().CreateFlushGuard(subnet);
+  if (!flush_guard_.ok() && flush_guard_.status() != former)
+    Log(std::string(ToStd(flush_guard_.status().message())));
 }
 
 // The kernel lets packets through by now, so names and ports may follow.

@@ -49,7 +49,7 @@ class FakeKernel final : public Commands, public FlowTable, public KernelTables 
     if (command == broken) return absl::FailedPreconditionError(command + ": no");
     if (command == "nft -f -") Write(input);
     if (command == "nft -f -" && races-- > 0) Write("");
-    if (command == "nft -s list table ip keelson") return rules;
+    if (command == "nft -s -a list table ip keelson") return rules;
     if (command == "ip -json -details -batch -") return ip;
     if (command == "bridge -json fdb show dev keelson-vx") return std::string(kFdb);
     if (command == "iptables -w 5 -t filter -S") return chain;
@@ -70,6 +70,9 @@ class FakeKernel final : public Commands, public FlowTable, public KernelTables 
     ++transactions;
     return absl::OkStatus();
   }
+
+  absl::StatusOr<OwnedFd> CreateFlushGuard(const Subnet&) override { return OwnedFd(); }
+  absl::Status RestoreForwarding() override { return absl::OkStatus(); }
 
   void Write(std::string_view text) {
     rules = text;

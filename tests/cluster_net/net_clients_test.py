@@ -4,6 +4,7 @@ net_clients_test.py BUILD/bin. Needs root; exits with 77 without it.
 """
 
 import ipaddress
+import re
 import socket
 import struct
 
@@ -51,6 +52,18 @@ class ClientsTest(WithHosts):
         server.sendto(data, sender)
         self.assertEqual(len(client.recv(size)), size)
         return str(sender[0])
+
+    def test_a_saved_ruleset_loads_at_a_boot_and_beside_the_running_process(self) -> None:
+        wait_until("the guard exists", lambda: "guard_keelson" in sh("h1", "nft list tables"))
+        # nft 1.1.7 cannot load its own listing of an iptables rule that has a comment.
+        saved = "".join(re.findall(r"(?ms)^table \w+ \w*keelson .*?^}\n", sh("h1", "nft list ruleset")))
+        self.assertIn("guard_keelson", saved)
+        self.assertNotIn("snat to @", saved, "nft refuses this from version 1.1 on")
+        sh("h1", "unshare --net nft -f -", saved)
+        sh("h1", "nft -f -", "flush ruleset\n" + saved)
+        self.hosts[1].tell(state(1) | {"ports": PORTS})
+        self.assertEqual(sh("h1", "nft list tables").count("guard_keelson"), 1)
+        self.test_a_tcp_client_keeps_its_address_through_every_host()
 
     def test_a_tcp_client_keeps_its_address_through_every_host(self) -> None:
         for entry in ENTRIES:

@@ -159,6 +159,17 @@ class FirewallTest(WithHosts):
         self.tell(2)
         self.assertEqual(sh("h2", "iptables -t raw -S").count("keelson-vx"), 1)
 
+    def test_forwarding_that_was_switched_off_comes_back(self) -> None:
+        sh("h1", "echo 0 >/proc/sys/net/ipv4/ip_forward")
+        self.assert_repaired(lambda: connects("web1", DB))
+
+    def test_the_default_route_of_a_vpn_does_not_capture_the_containers(self) -> None:
+        batch("h1", "route add blackhole default table 52\nroute add throw 10.99.0.0/24 table 52\n"
+                    "rule add pref 5270 table 52\n")
+        self.addCleanup(batch, "h1", "rule del pref 5270\nroute flush table 52\n")
+        self.assertEqual(seen_from("web1", DB), CONTAINERS["web1"][1])
+        self.assertEqual(sh("h1", "ip rule").count("suppress_prefixlength"), 1)
+
     def test_a_route_that_was_removed_comes_back(self) -> None:
         batch("h1", "route flush dev keelson-vx\n")
         self.assert_repaired(lambda: connects("web1", DB))

@@ -18,6 +18,10 @@ class NoKernel final : public keelson::net::Commands, public keelson::net::Kerne
   }
   std::optional<int> TakeTransactionCount() override { return 0; }
   absl::Status AddClientSourceRule() override { return absl::OkStatus(); }
+  absl::StatusOr<keelson::OwnedFd> CreateFlushGuard(const keelson::net::Subnet&) override {
+    return keelson::OwnedFd();
+  }
+  absl::Status RestoreForwarding() override { return absl::OkStatus(); }
 };
 
 }  // namespace

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
-#include "cluster/net/firewall/flush_guard.h"
 #include "cluster/net/links/overlay.h"
 #include "cluster/net/ports/client_address.h"
 
@@ -162,7 +161,7 @@ std::string FrameOf(const NetworkState& state, const Interfaces& interfaces) {
        {"MASK", mask.Text()},
        {"HOST_BITS", Ipv4{~mask.bits & ~1U}.Text()},
        {"OPTION", absl::StrFormat("0x%02x%02x", kClientOptionType, kClientOptionBytes)},
-       {"CHECKED", kCheckedMark},
+       {"CHECKED", absl::StrFormat("0x%x", kCheckedMark)},
        {"BRIDGE", interfaces.bridge},
        {"DEVICE", interfaces.vxlan},
        {"TUNNEL", interfaces.tunnel},

@@ -16,6 +16,9 @@
 
 namespace keelson::net {
 
+// See flush_guard.h. The kernel clears the mark when the packet enters the container.
+inline constexpr uint32_t kCheckedMark = 0x1000;
+
 // The families in which we have a table. Each is called "keelson".
 inline constexpr const char* kFirewallFamilies[] = {"bridge", "ip"};
 

@@ -87,7 +87,9 @@ std::string FirewallKeeper::ChangeBetween(Inputs from, Inputs to) const {
 absl::StatusOr<std::string> FirewallKeeper::List() {
   std::string all;
   for (const char* const family : kFirewallFamilies) {
-    KEELSON_TRY_VALUE(table, commands_.Run({"nft", "-s", "list", "table", family, "keelson"}, ""));
+    // Only the handles tell a saved copy from our table; see client_source_rule.h.
+    KEELSON_TRY_VALUE(table,
+                      commands_.Run({"nft", "-s", "-a", "list", "table", family, "keelson"}, ""));
     all += table;
   }
   return all;

@@ -5,13 +5,14 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "base/owned_fd.h"
 #include "cluster/net/firewall/firewall.h"
 
 namespace keelson::net {
 
 class Commands;
 
-// Our tables, as far as they are reached without nft.
+// Our tables and settings in the kernel, as far as they are reached without a program.
 class KernelTables {
  public:
   virtual ~KernelTables() = default;
@@ -21,6 +22,11 @@ class KernelTables {
   virtual std::optional<int> TakeTransactionCount() = 0;
   // See client_source_rule.h.
   virtual absl::Status AddClientSourceRule() = 0;
+  // See flush_guard.h.
+  virtual absl::StatusOr<OwnedFd> CreateFlushGuard(const Subnet& subnet) = 0;
+  // Sets net.ipv4.ip_forward again if it was on at an earlier call. Docker sets it only at its
+  // start, and a `sysctl --system` may reset it. A host that has never forwarded stays as it is.
+  virtual absl::Status RestoreForwarding() = 0;
 };
 
 // One thread at a time; every call blocks.

@@ -5,39 +5,15 @@
 // packet that it has seen on the bridge, and the guard drops the packets without that mark.
 #pragma once
 
-#include <chrono>
-#include <memory>
-#include <optional>
-
-#include "absl/status/status.h"
-#include "cluster/net/commands.h"
+#include "absl/status/statusor.h"
+#include "base/owned_fd.h"
 #include "cluster/net/ipv4.h"
 
 namespace keelson::net {
 
-// The kernel clears the mark when the packet enters the container.
-inline constexpr char kCheckedMark[] = "0x1000";
-
-// One thread at a time; every call blocks.
-class FlushGuard {
- public:
-  explicit FlushGuard(Commands& commands) : commands_(commands) {}
-
-  // Creates the table unless it is held already. A later call finds out whether that has failed,
-  // as it does before Linux 5.12, tries again, and reports the first such failure.
-  // REQUIRES: the kernel has the firewall for `subnet`.
-  absl::Status Hold(const Subnet& subnet);
-  // Call it before another process writes the firewall: an older version sets no mark.
-  void Release() { owner_.reset(); }
-
- private:
-  absl::Status Create(const Subnet& subnet);
-
-  Commands& commands_;
-  std::unique_ptr<Commands::Running> owner_;
-  Subnet subnet_;
-  std::optional<std::chrono::steady_clock::time_point> verify_at_;  // nft does not respond
-  bool has_failed_ = false;
-};
+// Creates the table, and returns the socket that owns it. Fails before Linux 5.12.
+// REQUIRES: the kernel has the firewall for `subnet`. Close the socket before another process
+// writes the firewall, because an older version sets no mark.
+absl::StatusOr<OwnedFd> CreateFlushGuard(const Subnet& subnet);
 
 }  // namespace keelson::net

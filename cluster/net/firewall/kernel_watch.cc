@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 // The kernel's headers must follow those of the C library.
+#include <linux/netconf.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/rtnetlink.h>
@@ -13,6 +14,7 @@
 
 #include "cluster/net/firewall/client_source_rule.h"
 #include "cluster/net/firewall/engine_firewall.h"
+#include "cluster/net/firewall/flush_guard.h"
 #include "cluster/net/links/netlink.h"
 
 namespace keelson::net {
@@ -69,7 +71,8 @@ KernelWatch::KernelWatch(asio::io_context& loop, Interfaces interfaces, Events e
       legacy_summary_(SummarizeLegacyRules()) {}
 
 absl::Status KernelWatch::Start() {
-  auto links = OpenNetlink(NETLINK_ROUTE, RTMGRP_LINK | RTMGRP_IPV4_ROUTE);
+  auto links = OpenNetlink(NETLINK_ROUTE,
+                           RTMGRP_LINK | RTMGRP_IPV4_ROUTE | 1u << (RTNLGRP_IPV4_NETCONF - 1));
   auto rules = SubscribeToRules();
   absl::Status status = links.status();
   status.Update(rules.status());
@@ -96,6 +99,8 @@ void KernelWatch::ReadLinks() {
       const auto device = message.Number(sizeof(rtmsg), RTA_OIF);
       paths |= device == vxlan || device == tunnel;
     }
+    if (message.type == RTM_NEWNETCONF)
+      disturbed |= message.Number(sizeof(netconfmsg), NETCONFA_IFINDEX) == NETCONFA_IFINDEX_ALL;
     if (message.type != RTM_NEWLINK && message.type != RTM_DELLINK) return;
     const std::string_view name = message.Text(sizeof(ifinfomsg), IFLA_IFNAME);
     paths |= name == interfaces_.vxlan || name == interfaces_.tunnel;
@@ -130,6 +135,20 @@ NetlinkTables::NetlinkTables() : socket_(SubscribeToRules()) {
 }
 
 absl::Status NetlinkTables::AddClientSourceRule() { return net::AddClientSourceRule(); }
+
+absl::StatusOr<OwnedFd> NetlinkTables::CreateFlushGuard(const Subnet& subnet) {
+  return net::CreateFlushGuard(subnet);
+}
+
+absl::Status NetlinkTables::RestoreForwarding() {
+  constexpr char kSetting[] = "/proc/sys/net/ipv4/ip_forward";
+  const bool forwards = std::ifstream(kSetting).get() == '1';
+  has_forwarded_ |= forwards;
+  if (forwards || !has_forwarded_ || (std::ofstream(kSetting) << "1" << std::flush))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "forwarding has been switched off; run `sysctl -w net.ipv4.ip_forward=1`");
+}
 
 std::optional<int> NetlinkTables::TakeTransactionCount() {
   if (!socket_.ok()) return std::nullopt;

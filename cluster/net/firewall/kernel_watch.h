@@ -16,7 +16,7 @@ namespace keelson::net {
 class KernelWatch {
  public:
   struct Events {
-    // The firewall rules or the bridge may have changed.
+    // The firewall rules, the forwarding or the bridge may have changed.
     std::function<void()> disturbed = {};
     // A device or a route that leads to other hosts may have changed.
     std::function<void()> paths_disturbed = {};
@@ -54,9 +54,12 @@ class NetlinkTables final : public KernelTables {
 
   std::optional<int> TakeTransactionCount() override;
   absl::Status AddClientSourceRule() override;
+  absl::StatusOr<OwnedFd> CreateFlushGuard(const Subnet& subnet) override;
+  absl::Status RestoreForwarding() override;
 
  private:
   const absl::StatusOr<OwnedFd> socket_;
+  bool has_forwarded_ = false;
 };
 
 }  // namespace keelson::net

@@ -39,13 +39,11 @@ absl::StatusOr<std::vector<std::string>> FindStaleKeys(const Snapshot& snapshot,
 }
 
 // A full target would make the source send one snapshot after the other.
-absl::Status CheckHasRoom(KeelsonTarget& target) {
-  KEELSON_TRY_VALUE(listed, target.side().Call<etcdserverpb::AlarmResponse>(
-                                "/etcdserverpb.Maintenance/Alarm", etcdserverpb::AlarmRequest()));
-  const auto is_full = [](const auto& one) { return one.alarm() == etcdserverpb::NOSPACE; };
-  if (std::ranges::none_of(listed.alarms(), is_full)) return absl::OkStatus();
+absl::Status CheckHasRoom(KeelsonTarget& target, bool has_missed_compaction) {
+  KEELSON_TRY_VALUE(is_full, IsFull(target.side()));
+  if (!is_full) return absl::OkStatus();
   // The source has compacted all of the history that this target has.
-  if (target.record().mode() != v1::FOLLOW_COPYING && target.compact_revision() < target.revision())
+  if (has_missed_compaction && target.compact_revision() < target.revision())
     KEELSON_TRY(target.Compact(target.revision()));
   return target.side().Blame(absl::ResourceExhaustedError(
       "it has the alarm NOSPACE; check its disk and its --quota-backend-bytes"));
@@ -125,11 +123,18 @@ class Replay {
 
 }  // namespace
 
+absl::StatusOr<bool> IsFull(Side& target) {
+  KEELSON_TRY_VALUE(listed, target.Call<etcdserverpb::AlarmResponse>(
+                                "/etcdserverpb.Maintenance/Alarm", etcdserverpb::AlarmRequest()));
+  return std::ranges::any_of(listed.alarms(),
+                             [](const auto& one) { return one.alarm() == etcdserverpb::NOSPACE; });
+}
+
 absl::StatusOr<std::unique_ptr<Changes>> CopySnapshot(Side& source, UserReader& users,
-                                                      KeelsonTarget& target) {
+                                                      KeelsonTarget& target,
+                                                      bool has_missed_compaction) {
   World& world = source.world();
-  KEELSON_TRY(CheckHasRoom(target));
-  const bool has_missed_compaction = target.record().mode() != v1::FOLLOW_COPYING;
+  KEELSON_TRY(CheckHasRoom(target, has_missed_compaction));
   if (has_missed_compaction)
     world.Say("The source has compacted revisions that the target lacks, so it is copied again.");
   KEELSON_TRY_VALUE(start, source.ReadStatus());

@@ -10,9 +10,14 @@
 
 namespace keelson::kvctl::follow {
 
+// Whether a member of the target has the alarm NOSPACE.
+absl::StatusOr<bool> IsFull(Side& target);
+
 // Returns a watch that has begun before the snapshot. A target that is FOLLOWING stays so until the
-// snapshot is here. REQUIRES: if the target is COPYING, no other command has its epoch.
+// snapshot is here. `has_missed_compaction`: the target is complete up to its revision.
+// REQUIRES: if the target is COPYING, no other command has its epoch.
 absl::StatusOr<std::unique_ptr<Changes>> CopySnapshot(Side& source, UserReader& users,
-                                                      KeelsonTarget& target);
+                                                      KeelsonTarget& target,
+                                                      bool has_missed_compaction);
 
 }  // namespace keelson::kvctl::follow

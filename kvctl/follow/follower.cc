@@ -57,17 +57,20 @@ class Follower {
     KEELSON_TRY_VALUE(mode, ModeToBeginWith(status, origin));
     KeelsonTarget target(target_, status);
     const bool is_noted = record.note().SerializeAsString() == source_.AsPeer().SerializeAsString();
+    const bool must_copy = mode == v1::FOLLOW_COPYING && !IsComplete(target);
     // A copy needs an epoch of its own, because two snapshots must not mix.
-    if (mode != v1::FOLLOW_FOLLOWING || record.mode() != mode || (!is_noted && !has_begun_))
+    if (must_copy || record.mode() != mode || (!is_noted && !has_begun_))
       KEELSON_TRY(target.Pass(mode, source_.AsPeer()));
     has_begun_ = true;
-    absl::Status ended = mode == v1::FOLLOW_COPYING ? CopyAndFeed(target) : Feed(target, nullptr);
+    absl::Status ended = must_copy ? CopyAndFeed(target) : FeedKeelson(target, nullptr);
     while (absl::IsOutOfRange(ended)) ended = CopyAndFeed(target);
-    ended = UnlessSwitched(target_, target.record().epoch(), ended);
-    // Nobody may read or promote a mixture of two histories.
-    if (absl::IsDataLoss(ended) && must_compare_ && target.record().mode() == v1::FOLLOW_FOLLOWING)
-      KEELSON_TRY(target.Pass(v1::FOLLOW_COPYING, source_.AsPeer()));
-    return ended;
+    return UnlessSwitched(target_, target.record().epoch(), ended);
+  }
+
+  // Whether the target has all revisions up to its own, though they may not be compared yet.
+  bool IsComplete(const KeelsonTarget& target) const {
+    return target.record().mode() == v1::FOLLOW_FOLLOWING ||
+           copied_epoch_ == target.record().epoch();
   }
 
   absl::StatusOr<v1::FollowMode> ModeToBeginWith(const v1::FollowStatus& status,
@@ -102,13 +105,25 @@ class Follower {
 
   absl::Status CopyAndFeed(KeelsonTarget& target) {
     // A source that was restored from a backup lacks revisions that the target has kept.
-    must_compare_ = must_compare_ || target.revision() > 1;
-    auto changes = CopySnapshot(source_, users_, target);
+    const bool must_compare = target.revision() > 1;
+    auto changes = CopySnapshot(source_, users_, target, IsComplete(target));
     if (absl::IsAborted(changes.status()) && target.record().mode() == v1::FOLLOW_COPYING)
       return absl::FailedPreconditionError("another `kvctl follow` has taken the copy over");
     KEELSON_TRY(changes.status());
-    KEELSON_TRY(target.Pass(v1::FOLLOW_FOLLOWING, source_.AsPeer()));
-    return Feed(target, *std::move(changes));
+    copied_epoch_ = target.record().epoch();
+    if (!must_compare) KEELSON_TRY(target.Pass(v1::FOLLOW_FOLLOWING, source_.AsPeer()));
+    return FeedKeelson(target, *std::move(changes));
+  }
+
+  // Nobody may read or promote a mixture of two histories. The target therefore stays COPYING until
+  // it has been compared, so that a killed command cannot skip the comparison.
+  absl::Status FeedKeelson(KeelsonTarget& target, std::unique_ptr<Changes> changes) {
+    return Feed(target, std::move(changes), [&](Feeder& feeder) {
+      if (target.record().mode() != v1::FOLLOW_COPYING) return absl::OkStatus();
+      world_.Say("Comparing all keys of the two sides.");
+      KEELSON_TRY(feeder.CompareWhileFeeding());
+      return target.Pass(v1::FOLLOW_FOLLOWING, source_.AsPeer());
+    });
   }
 
   absl::Status AttemptEtcd() {
@@ -127,7 +142,7 @@ class Follower {
     KEELSON_TRY(keeper_->Lock());
     KEELSON_TRY_VALUE(status, target_.ReadStatus());
     EtcdTarget target(target_, source_, *keeper_, status.revision());
-    absl::Status ended = Feed(target, nullptr);
+    absl::Status ended = Feed(target, nullptr, [](Feeder&) { return absl::OkStatus(); });
     keeper_->Unlock();
     if (!absl::IsOutOfRange(ended)) return ended;
     return absl::FailedPreconditionError(absl::StrCat(
@@ -157,7 +172,8 @@ class Follower {
         is_empty ? "" : absl::StrCat(". The check found: ", equal.message())));
   }
 
-  absl::Status Feed(Target& target, std::unique_ptr<Changes> changes) {
+  absl::Status Feed(Target& target, std::unique_ptr<Changes> changes,
+                    absl::FunctionRef<absl::Status(Feeder&)> on_caught_up) {
     Feeder feeder(source_, users_, target, std::move(changes));
     for (bool has_said = false;;) {
       const absl::Status stepped = feeder.Step();
@@ -170,8 +186,7 @@ class Follower {
       }
       KEELSON_TRY(stepped);
       if (!feeder.has_caught_up() || std::exchange(has_said, true)) continue;
-      if (must_compare_) KEELSON_TRY(feeder.CompareWhileFeeding());
-      must_compare_ = false;
+      KEELSON_TRY(on_caught_up(feeder));
       reported_.clear();
       world_.Say(absl::StrCat("The target has caught up at revision ", target.revision(),
                               ", and follows the source."));
@@ -184,7 +199,7 @@ class Follower {
   UserReader users_;
   std::optional<EtcdKeeper> keeper_;
   bool has_begun_ = false;
-  bool must_compare_ = false;  // The last copy has begun with a target that had keys.
+  std::optional<uint64_t> copied_epoch_;  // The epoch in which this command has completed a copy.
   std::string reported_;
   absl::Duration reported_at_;
 };

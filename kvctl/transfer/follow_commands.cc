@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/settings.h"
+#include "kvctl/follow/copy.h"
 #include "kvctl/follow/etcd_target.h"
 #include "kvctl/follow/follower.h"
 #include "kvctl/follow/lease_matcher.h"
@@ -94,15 +95,16 @@ ExitCode RunFollow(Invocation& invocation) {
 ExitCode RunFollowStatus(Invocation& invocation) {
   KVCTL_PARSE_VALUE(invocation, session, FollowSession::Open(invocation));
   FOLLOW_TRY_VALUE(invocation, status, session->target().ReadStatus());
+  const bool is_full = follow::IsFull(session->target()).value_or(false);
   if (!session->target().is_etcd()) {
-    invocation.writer().Show(FollowStatusAnswer(status));
+    invocation.writer().Show(FollowStatusAnswer(status, is_full));
     return kOk;
   }
   FOLLOW_TRY_VALUE(invocation, source, session->Source());
   FOLLOW_TRY_VALUE(invocation, origin, source->ReadStatus());
   FOLLOW_TRY_VALUE(invocation, leases, follow::ListLeases(session->target()));
   const bool is_fed = std::ranges::binary_search(leases, follow::kLockLease);
-  invocation.writer().Show(EtcdFollowStatusAnswer(status, origin, *source, is_fed));
+  invocation.writer().Show(EtcdFollowStatusAnswer(status, origin, *source, is_fed, is_full));
   return kOk;
 }
 

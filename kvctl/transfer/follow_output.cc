@@ -64,7 +64,11 @@ std::string ModeName(v1::FollowMode mode) {
   return absl::AsciiStrToLower(v1::FollowMode_Name(mode).substr(sizeof("FOLLOW_") - 1));
 }
 
-const char* AdviceOnMode(const v1::FollowRecord& record, int64_t lag_ms) {
+const char* AdviceOnMode(const v1::FollowRecord& record, int64_t lag_ms, bool is_full) {
+  if (is_full && (record.mode() == v1::FOLLOW_COPYING || record.mode() == v1::FOLLOW_FOLLOWING)) {
+    return "The target has the alarm NOSPACE, because it has reached its quota or a disk is full. "
+           "Compact the source, raise the target's --quota-backend-bytes, or free disk space.";
+  }
   switch (record.mode()) {
     case v1::FOLLOW_COPYING:
       return "The cluster refuses clients until `kvctl follow` has copied all keys.";
@@ -89,7 +93,7 @@ const char* AdviceOnMode(const v1::FollowRecord& record, int64_t lag_ms) {
 
 }  // namespace
 
-Answer FollowStatusAnswer(const v1::FollowStatus& status) {
+Answer FollowStatusAnswer(const v1::FollowStatus& status, bool is_full) {
   const v1::FollowRecord& record = status.record();
   const v1::FollowBeat& beat = record.last_beat();
   const int64_t lag_ms = std::max<int64_t>(status.time_ms() - beat.reached_ms(), 0);
@@ -108,11 +112,11 @@ Answer FollowStatusAnswer(const v1::FollowStatus& status) {
     }
     facts.Lag(lag_ms, beat.reached() > 0);
   }
-  return facts.Done(AdviceOnMode(record, lag_ms));
+  return facts.Done(AdviceOnMode(record, lag_ms, is_full));
 }
 
 Answer EtcdFollowStatusAnswer(const v1::FollowStatus& target, const v1::FollowStatus& source,
-                              const follow::Side& source_side, bool is_fed) {
+                              const follow::Side& source_side, bool is_fed, bool is_full) {
   const v1::FollowRecord& record = source.record();
   const bool is_peer =
       record.mode() != v1::FOLLOW_PRIMARY && record.note().peer_id() == target.cluster_id();
@@ -132,7 +136,7 @@ Answer EtcdFollowStatusAnswer(const v1::FollowStatus& target, const v1::FollowSt
     return facts.Done("etcd has revisions that the source lacks. Restore it from a new snapshot.");
   v1::FollowRecord as_if;
   as_if.set_mode(is_peer ? v1::FOLLOW_SWITCHING : v1::FOLLOW_FOLLOWING);
-  return facts.Done(AdviceOnMode(as_if, is_fed ? 0 : INT64_MAX));
+  return facts.Done(AdviceOnMode(as_if, is_fed ? 0 : INT64_MAX, is_full));
 }
 
 Answer ComparisonAnswer(const follow::Comparison& comparison) {

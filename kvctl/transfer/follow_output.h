@@ -10,10 +10,11 @@
 
 namespace keelson::kvctl {
 
-Answer FollowStatusAnswer(const v1::FollowStatus& status);
+// `is_full`: the target has the alarm NOSPACE.
+Answer FollowStatusAnswer(const v1::FollowStatus& status, bool is_full);
 // etcd keeps no record, so its status is a comparison with the source's.
 Answer EtcdFollowStatusAnswer(const v1::FollowStatus& target, const v1::FollowStatus& source,
-                              const follow::Side& source_side, bool is_fed);
+                              const follow::Side& source_side, bool is_fed, bool is_full);
 Answer ComparisonAnswer(const follow::Comparison& comparison);
 Answer SwitchAnswer(const follow::SwitchResult& result);
 Answer ForcedSwitchAnswer(const follow::ForcedSwitch& result);

@@ -13,6 +13,7 @@ import unittest.mock
 from faults import ask
 from sides import ETCD, Pair, Refused, Side, encoded, until
 
+from raw_grpc import Channel, message  # isort: skip
 from servers import V2, free_ports  # isort: skip
 
 
@@ -119,6 +120,9 @@ class FromEtcd(FollowCase):
         self.assertEqual(self.move.follow().process.wait(30), 1)
         self.assertIn('the key "key" has another value', self.move.log())
         self.assertRaisesRegex(Refused, "not the primary", self.keelson.pairs)
+        # The mode is COPYING, and has changed three times. So no kill could have left the mixture in the mode FOLLOWING.
+        status = Channel(self.keelson.members[0].client_port).call("/keelson.v1.Follow/Status", b"")
+        self.assertIn(message({1: 1, 2: 3}), status)
 
     def test_a_cluster_that_is_not_empty_is_refused(self):
         self.keelson.put("own")

@@ -2,10 +2,12 @@
 
 import json
 import os
+import socket
 import sys
 import unittest
 import urllib.request
 
+from balancer import Balancer, listen
 from follow_test import FollowCase
 from sides import Refused, encoded, until
 
@@ -26,6 +28,12 @@ def session(side, **options):
 
 def age_ms(side):
     return json.loads(side.kvctl("-o", "json", "get", "first", "--stale-ok"))["freshness"].get("age_ms", 0)
+
+
+def only_grpc(side):
+    """Returns an endpoint of the side that closes connections of HTTP/1."""
+    forwarder = Balancer([side.members[0].client_port])
+    return f"127.0.0.1:{listen(lambda link: link.recv(3, socket.MSG_PEEK) == b'PRI' and forwarder.forward(link))}"
 
 
 class Standby(FollowCase):
@@ -116,6 +124,14 @@ class Standby(FollowCase):
         self.assert_refused(link.run("switch"), "Restart the target with --listen-zookeeper-urls")
         link.succeed("switch", "--v3-only")
 
+    def test_a_switch_is_refused_if_the_protocols_of_a_side_cannot_be_read(self):
+        self.link.follow().await_equal()
+        for name, side in (("source_endpoints", self.main), ("target_endpoints", self.standby)):
+            hidden = self.pair(self.main, self.standby)
+            setattr(hidden, name, only_grpc(side))
+            self.assert_refused(hidden.run("switch"), "/metrics cannot be read")
+        hidden.succeed("switch", "--v3-only")
+
     def test_a_new_password_of_its_own_login_reaches_the_standby_with_both_passwords(self):
         self.main.enable_users()
         self.standby.login = self.main.login
@@ -144,6 +160,7 @@ class Full(FollowCase):
         while "database space exceeded" not in link.log():
             main.put("key", os.urandom(250_000).hex())
             link.until("the standby has the value, or is full", lambda: standby.revision() == main.revision() or "exceeded" in link.log())
+        until("the status names the cause", lambda: "NOSPACE" in link.succeed("status").get("advice", ""))
         main.call("kv/compaction", revision=main.put("key"))
 
         link.until("the standby has caught up", lambda: standby.revision() == main.revision(), 120)

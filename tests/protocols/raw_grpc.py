@@ -30,7 +30,8 @@ def puts(keys: list[bytes], value: bytes) -> bytes:
 
 
 class Channel:
-    def __init__(self, port: int, window: int = 1 << 30) -> None:
+    def __init__(self, port: int, window: int = 1 << 30, metadata: dict[str, str] | None = None) -> None:
+        self.metadata = metadata or {}
         self.link = socket.create_connection(("127.0.0.1", port), timeout=120)
         self.link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.input = self.link.makefile("rb")
@@ -52,8 +53,9 @@ class Channel:
         self.link.sendall(struct.pack(">IBI", len(body) << 8 | kind, flags, stream) + body)
 
     def start(self, method: str, request: bytes, last: bool = True) -> int:
-        fields = {":method": "POST", ":scheme": "http", ":path": f"/etcdserverpb.{method}", ":authority": "store",
-                  "content-type": "application/grpc", "te": "trailers"}
+        path = method if method.startswith("/") else f"/etcdserverpb.{method}"
+        fields = {":method": "POST", ":scheme": "http", ":path": path, ":authority": "store",
+                  "content-type": "application/grpc", "te": "trailers", **self.metadata}
         self.stream += 2
         self.write(HEADERS, END_HEADERS, self.stream,
                    "".join(f"\0{len(name):c}{name}{len(value):c}{value}" for name, value in fields.items()).encode())

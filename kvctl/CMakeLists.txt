@@ -16,7 +16,7 @@ if(KEELSON_WITH_GRPC)
       keys/at_time.cc keys/revert_command.cc
       keys/watch_command.cc keys/watch_interactive.cc keys/watching.cc keys/znodes.cc keys/zookeeper_commands.cc
       transfer/backup_directory.cc transfer/backup_follower.cc
-      transfer/change_file.cc transfer/log_poller.cc
+      transfer/change_file.cc transfer/log_poller.cc transfer/mirror_marker.cc
       transfer/backup_command.cc transfer/mirror_command.cc transfer/preflight.cc transfer/save_file.cc
       transfer/snapshot_command.cc transfer/transfer.cc transfer/transfer_commands.cc
       members/alarm_commands.cc members/check.cc members/check_command.cc members/check_datascale.cc

@@ -5,7 +5,9 @@
 //        v                                                v
 //      failed                             compacted away, refused: failed
 //                                         signal, or caught up with --once: done
+#include <optional>
 #include <ostream>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -18,6 +20,8 @@
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/progress.h"
 #include "kvctl/keys/pages.h"
+#include "kvctl/output/text.h"
+#include "kvctl/transfer/mirror_marker.h"
 #include "kvctl/transfer/save_file.h"
 #include "kvctl/transfer/transfer.h"
 
@@ -33,6 +37,7 @@ class Mirror {
  public:
   Mirror(Invocation& invocation, client::Client& destination, KeyMap map)
       : invocation_(invocation),
+        destination_(destination),
         map_(std::move(map)),
         state_path_(invocation.flags().String("state")),
         putter_(destination.kv(), static_cast<size_t>(invocation.flags().Int("max-txn-ops"))),
@@ -65,12 +70,14 @@ class Mirror {
       KEELSON_TRY_VALUE(page, pages.Next());
       if (page.empty()) break;
       for (const client::KeyValue& pair : page) {
+        WarnOfLease(pair);
         KEELSON_TRY(putter_.Put(map_.Map(pair.key), pair.value));
       }
       copied += page.size();
       line_.Show(copied, static_cast<uint64_t>(pages.count()));
     }
     KEELSON_TRY(putter_.Flush());
+    WarnOfOtherKeys(pages.count());
     return Reached(pages.revision(), /*now=*/true);
   }
 
@@ -87,7 +94,7 @@ class Mirror {
       }
       if (absl::IsCancelled(batch.status()) && stopped.IsSet()) break;
       if (!batch.ok()) return batch.status();
-      KEELSON_TRY(Apply(*batch));
+      KEELSON_TRY(Apply(*batch, stopped));
     }
     return absl::OkStatus();
   }
@@ -95,13 +102,48 @@ class Mirror {
   absl::Status End() { return WriteState(/*now=*/true); }
 
  private:
-  absl::Status Apply(const client::WatchBatch& batch) {
+  // They may be the destination's own keys, so the mirror must not delete them.
+  void WarnOfOtherKeys(int64_t copied) {
+    const auto all =
+        destination_.kv().Get(client::KeyRange::Prefix(map_.new_prefix), {.count_only = true});
+    if (!all.ok() || all->count <= copied) return;
+    invocation_.err() << "Warning: the destination has " << all->count - copied
+                      << " keys with this prefix that the source lacks, and they stay. If an "
+                         "earlier mirror has missed their deletion, delete them yourself. With "
+                         "--state, a restarted mirror misses nothing.\n";
+  }
+
+  // A copied lock would block its name in the destination for good.
+  void WarnOfLease(const client::KeyValue& pair) {
+    if (pair.lease == 0 || std::exchange(has_warned_of_leases_, true)) return;
+    invocation_.err() << "Warning: " << Quoted(pair.key)
+                      << " has a lease, as locks do. The copies of such keys no longer expire once "
+                         "the mirror has stopped; delete them then, or choose a --prefix without "
+                         "them.\n";
+  }
+
+  // Repeats a call of the putter while the destination is unavailable, unless the run is --once.
+  absl::Status Persist(absl::FunctionRef<absl::Status()> write, Event& stopped) {
+    for (bool has_said = false;; has_said = true) {
+      absl::Status status = write();
+      const bool may_pass = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+      if (!may_pass || stopped.IsSet() || invocation_.flags().Bool("once")) return status;
+      if (!has_said)
+        invocation_.err() << "kvctl: the mirror waits for the destination: " << status.message()
+                          << "\n";
+      absl::SleepFor(absl::Milliseconds(500));
+    }
+  }
+
+  absl::Status Apply(const client::WatchBatch& batch, Event& stopped) {
     for (const client::WatchEvent& event : batch.events) {
       const std::string key = map_.Map(event.kv.key);
       const bool put = event.type == client::WatchEvent::Type::kPut;
-      KEELSON_TRY(put ? putter_.Put(key, event.kv.value) : putter_.Delete(key));
+      WarnOfLease(event.kv);
+      KEELSON_TRY(Persist(
+          [&] { return put ? putter_.Put(key, event.kv.value) : putter_.Delete(key); }, stopped));
     }
-    KEELSON_TRY(putter_.Flush());
+    KEELSON_TRY(Persist([this] { return putter_.Flush(); }, stopped));
     line_.Show(static_cast<uint64_t>(putter_.done()), 0);
     // A mark of progress speaks for its own revision, events for the last of theirs.
     const int64_t reached =
@@ -125,36 +167,43 @@ class Mirror {
   }
 
   Invocation& invocation_;
+  const client::Client& destination_;
   const KeyMap map_;
   const std::string state_path_;
   Putter putter_;
   ProgressLine line_;
   int64_t revision_ = 0;  // everything up to it is there
   int64_t written_ = 0;
+  bool has_warned_of_leases_ = false;
   absl::Time written_at_ = absl::InfinitePast();
 };
 
-// A mirror within one cluster must not see its own writes.
-absl::Status CheckNotItself(Invocation& invocation, const client::Client& destination,
-                            const KeyMap& map, int64_t& now) {
+// A mirror must not see its own writes, neither within one cluster nor through another mirror.
+// Returns the source's revision.
+absl::StatusOr<int64_t> CheckNoLoop(Invocation& invocation, const client::Client& destination,
+                                    const KeyMap& map, std::optional<MirrorMarker>* marker) {
   const auto key = client::KeyRange::Prefix(map.prefix);
   KEELSON_TRY_VALUE(here, invocation.client().kv().Get(key, {.count_only = true}));
   KEELSON_TRY_VALUE(there, destination.kv().Get(key, {.count_only = true}));
-  now = here.header.revision;
   const bool same = here.header.cluster_id == there.header.cluster_id;
-  if (!same || !absl::StartsWith(map.new_prefix, map.prefix)) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      "source and destination are the same cluster, so the copies would be mirrored again: give "
-      "--prefix and a --dest-prefix outside it");
+  if (same && absl::StartsWith(map.new_prefix, map.prefix)) {
+    return absl::InvalidArgumentError(
+        "source and destination are the same cluster, so the copies would be mirrored again: give "
+        "--prefix and a --dest-prefix outside it");
+  }
+  if (!invocation.flags().Bool("once")) {
+    marker->emplace(destination, here.header.cluster_id, map);
+    KEELSON_TRY(CheckNoOppositeMirror(invocation.client(), there.header.cluster_id, map));
+  }
+  return here.header.revision;
 }
 
 absl::Status Run(Invocation& invocation, const client::Client& destination, const KeyMap& map,
                  Mirror& mirror) {
-  int64_t now = 0;
-  auto status = CheckNotItself(invocation, destination, map, now);
-  if (status.ok()) status = mirror.Begin();
-  if (status.ok()) status = mirror.CopyAll();
-  if (!status.ok()) return status;
+  std::optional<MirrorMarker> marker;
+  KEELSON_TRY_VALUE(now, CheckNoLoop(invocation, destination, map, &marker));
+  KEELSON_TRY(mirror.Begin());
+  KEELSON_TRY(mirror.CopyAll());
   Event stopped;
   const auto watcher =
       invocation.client().Watch(client::KeyRange::Prefix(map.prefix), mirror.revision() + 1);
@@ -162,7 +211,8 @@ absl::Status Run(Invocation& invocation, const client::Client& destination, cons
     stopped.Set();
     watcher->Cancel();
   });
-  status = mirror.Follow(*watcher, stopped, invocation.flags().Bool("once") ? now : 0);
+  const absl::Status status =
+      mirror.Follow(*watcher, stopped, invocation.flags().Bool("once") ? now : 0);
   const absl::Status ended = mirror.End();
   return status.ok() ? ended : status;
 }

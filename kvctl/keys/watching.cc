@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
 #include "kvctl/keys/kv_arguments.h"
@@ -40,7 +41,16 @@ absl::Status RunForEach(const std::vector<std::string>& program, const client::W
                        absl::StrCat("ETCD_WATCH_EVENT_TYPE=\"", put ? "PUT" : "DELETE", "\""),
                        absl::StrCat("ETCD_WATCH_KEY=", Quoted(event.kv.key)),
                        absl::StrCat("ETCD_WATCH_VALUE=", Quoted(event.kv.value))}});
-    if (!started.ok()) return absl::FailedPreconditionError(started.status().message());
+    if (!started.ok()) {
+      const bool is_too_large = absl::StrContains(started.status().message(), "list too long");
+      return absl::FailedPreconditionError(absl::StrCat(
+          started.status().message(),
+          !is_too_large ? ""
+                        : absl::StrCat(". The value of ", Quoted(event.kv.key), " at revision ",
+                                       event.kv.mod_revision,
+                                       " does not fit into a variable; read large values from the "
+                                       "output of `kvctl watch -o json` instead")));
+    }
     const int code = (*started)->Wait();
     if (code != 0) {
       return absl::AbortedError(

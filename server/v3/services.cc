@@ -41,6 +41,13 @@ Methods::Later WhenTokenIsKnown(Node& node, const CallContext& context,
   };
 }
 
+// A signed token has a fixed end. A simple one ends with its password, and with authentication.
+bool StaysLoggedIn(Node& node, const Caller& caller) {
+  const AccessTable::User* const user = node.access().FindUser(caller.user);
+  return node.callers().signed_tokens() == nullptr && user != nullptr &&
+         user->since <= caller.revision && node.access().enabled_at() <= caller.revision;
+}
+
 WatchService::Hooks WatchHooks(Node& node) {
   return {.recognise =
               [&node](const CallContext& context) { return node.callers().Recognise(context); },
@@ -51,7 +58,8 @@ WatchService::Hooks WatchHooks(Node& node) {
           .permit_some =
               [&node](const Caller& caller, const storage::KeyRange& range) {
                 return Judge(node.access(), caller).MayReadSome(range);
-              }};
+              },
+          .stays_logged_in = [&node](const Caller& caller) { return StaysLoggedIn(node, caller); }};
 }
 
 }  // namespace

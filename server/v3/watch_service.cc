@@ -178,8 +178,12 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   absl::Status Permit(const storage::KeyRange& range, const decltype(Hooks::permit)& permit) {
     if (!permit) return absl::OkStatus();
     absl::StatusOr<Caller> caller = hooks_.recognise(call_->context());
-    if (!caller.ok()) return caller.status();
-    caller_ = *std::move(caller);
+    // An open stream uses its token. Many clients cannot log in again, and ignore the refusal.
+    if (caller.ok()) {
+      caller_ = *std::move(caller);
+    } else if (!hooks_.stays_logged_in || !hooks_.stays_logged_in(caller_)) {
+      return caller.status();
+    }
     return permit(caller_, range);
   }
 

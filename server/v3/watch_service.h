@@ -24,6 +24,8 @@ class WatchService {
     std::function<absl::Status(const Caller&, const storage::KeyRange&)> permit;
     // The same for at least one possible key of the range, which is enough for a pattern.
     std::function<absl::Status(const Caller&, const storage::KeyRange&)> permit_some;
+    // Whether a stream stays this caller's, although its token has expired unused.
+    std::function<bool(const Caller&)> stays_logged_in;
   };
 
   // `hub` outlives the service; the service outlives its calls.

@@ -8,7 +8,7 @@ keelson_fuzz(fuzz_v2 SRCS fuzz_v2.cc DEPS keelson_node_cluster keelson_v2)
 
 if(KEELSON_WITH_GRPC AND NOT KEELSON_SANITIZED)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
-  foreach(name budget conversion glob large_change replace revert v2 zookeeper)
+  foreach(name budget conversion glob large_change replace revert v2 watch zookeeper)
     add_test(NAME ${name}_process_test
       COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${CMAKE_BINARY_DIR}/bin)
     set_tests_properties(${name}_process_test PROPERTIES LABELS process TIMEOUT 240)

@@ -34,7 +34,7 @@ class WatchServiceTest : public WatchFixture {
     if (service_ == nullptr) {
       const auto nobody = [](const CallContext&) { return Caller{}; };
       service_ =
-          std::make_unique<WatchService>(hub(), WatchService::Hooks{nobody, permit_, permit_});
+          std::make_unique<WatchService>(hub(), WatchService::Hooks{nobody, permit_, permit_, {}});
     }
     auto begun = std::make_unique<WatchCall>();
     begun->call->SetMetadata(metadata);

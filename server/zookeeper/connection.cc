@@ -17,6 +17,17 @@ constexpr size_t kMaxGreetingBytes = 1024;
 constexpr size_t kLengthBytes = 4;
 // Events cannot wait for the client. After a close, its setWatches finds what it has missed.
 constexpr size_t kMaxUnreadBytes = 2 * kMaxResponseBytes;
+constexpr size_t kMaxSetWatchesBytes = size_t{16} << 20;
+
+// Some clients restore all their watches with one request. If that were refused, they could never
+// reconnect. `bytes` begin with the frame's length, and may end before its opcode.
+bool MayBeSetWatches(std::string_view bytes) {
+  constexpr size_t kOpcodeOffset = kLengthBytes + 4;
+  if (GetBig<uint32_t>(bytes.data()) > kMaxSetWatchesBytes) return false;
+  if (bytes.size() < kOpcodeOffset + 4) return true;
+  const auto opcode = static_cast<OpCode>(GetBig<uint32_t>(bytes.data() + kOpcodeOffset));
+  return opcode == OpCode::kSetWatches || opcode == OpCode::kSetWatches2;
+}
 
 }  // namespace
 
@@ -74,7 +85,7 @@ std::string_view Connection::TakeFrames(std::string_view bytes) {
     }
     if (state_ == State::kGreeting && size > kMaxGreetingBytes) {
       Close("the client does not speak ZooKeeper's protocol, or uses TLS on a tcp:// port");
-    } else if (size > context_.options.max_request_bytes) {
+    } else if (size > context_.options.max_request_bytes && !MayBeSetWatches(bytes)) {
       Close(absl::StrCat("the ZooKeeper request has ", size,
                          " bytes, and --zookeeper-max-request-bytes is ",
                          context_.options.max_request_bytes));

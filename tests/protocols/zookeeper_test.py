@@ -122,6 +122,13 @@ class ZooKeeperTest(servers.ClusterTest):
         self.assertRaises(ConnectionError, session.call, wire.SET, "/a", bytes(1 << 20), -1)
         servers.until("the log names the flag", lambda: "--zookeeper-max-request-bytes" in self.members[0].log_tail())
 
+    def test_a_client_restores_more_watches_than_fit_into_another_request(self):
+        self.start()
+        session = self.session()
+        paths = [f"/{number:0100}" for number in range(15_000)]
+        session.must(wire.SET_WATCHES, Long(session.zxid), [], paths, [])
+        self.assertIn("Total watches:15000", wire.four_letters(self.members[0].zookeeper_port, "wchs"))
+
     def test_monitoring_finds_the_leader(self):
         self.start(3)
         self.session()

@@ -49,6 +49,56 @@ void SetKinds(const std::vector<MemberFacts>& members, std::vector<Finding>& fin
   }
 }
 
+// The survey has fallen back on --endpoints for these members.
+void AddWrongAddresses(const std::vector<MemberFacts>& members, std::vector<Finding>& findings) {
+  for (const MemberFacts& one : members) {
+    const std::vector<std::string>& urls = one.member.client_urls;
+    if (!one.status || urls.empty() || urls[0].ends_with(one.endpoint)) continue;
+    const bool has_leader = one.status->leader != 0;
+    findings.push_back(
+        {Level::kWarning, "address", one.name(),
+         absl::StrCat("it responds at ", one.endpoint, ", but not at its client URL ", urls[0]),
+         has_leader
+             ? "Check its --advertise-client-urls, unless you reach it through a forwarded port."
+             : "If most members have new addresses, they cannot find each other. Restore the old "
+               "addresses, or stop all members, start the one with the newest data once with "
+               "--force-new-cluster, and add the others again."});
+  }
+}
+
+double MetricOf(const MemberFacts& one, const char* name) {
+  return one.metrics ? one.metrics->Sum(name).value_or(0) : 0;
+}
+
+// Single members with the same settings have the same ids, so only the processes differ.
+bool AreSeparateStores(const MemberFacts& a, const MemberFacts& b) {
+  if (!a.status || !b.status) return false;
+  // Clients may know both a primary and its standby.
+  if (MetricOf(a, "keelson_follow_mode") != 0 || MetricOf(b, "keelson_follow_mode") != 0)
+    return false;
+  if (a.status->header.cluster_id != b.status->header.cluster_id) return true;
+  constexpr char kStart[] = "process_start_time_seconds";
+  return a.status->header.member_id == b.status->header.member_id && a.metrics && b.metrics &&
+         MetricOf(a, kStart) != MetricOf(b, kStart);
+}
+
+// The other checks see only the cluster of the first endpoint that responds.
+void AddSeparateStores(const Invocation& invocation, const std::vector<MemberFacts>& members,
+                       std::vector<Finding>& findings) {
+  if (invocation.endpoints().size() < 2) return;
+  for (const MemberFacts& other : SurveyOtherEndpoints(invocation, {}, members)) {
+    const auto member = std::ranges::find_if(
+        members, [&other](const MemberFacts& one) { return AreSeparateStores(one, other); });
+    if (member == members.end()) continue;
+    findings.push_back(
+        {Level::kFailure, "endpoints", "",
+         absl::StrCat(other.endpoint, " and ", member->endpoint,
+                      " belong to different clusters, so their clients see different data"),
+         "Correct --endpoints. If these members should form one cluster, restore one backup on all "
+         "of them, with the same --initial-cluster."});
+  }
+}
+
 Answer ToAnswer(const std::vector<Finding>& findings) {
   Answer answer{.columns = {"RESULT", "CHECK", "MEMBER", "WHAT WAS SEEN", "WHAT TO DO"}};
   JsonArray array;
@@ -107,6 +157,8 @@ ExitCode RunDoctor(Invocation& invocation, std::vector<Finding> (*more)(Invocati
                absl::StrCat("the alarms are unknown: ", alarms.status().message()),
                "Try again with `kvctl alarm list`."};
   }
+  AddWrongAddresses(members, findings);
+  AddSeparateStores(invocation, members, findings);
   SetKinds(members, findings);
   const bool has_majority = std::none_of(findings.begin(), findings.end(), [](const Finding& one) {
     return one.check == "quorum" && one.level == Level::kFailure;

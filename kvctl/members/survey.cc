@@ -1,5 +1,7 @@
 #include "kvctl/members/survey.h"
 
+#include <algorithm>
+
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "base/worker_pool.h"
@@ -27,6 +29,20 @@ void Ask(const Invocation& invocation, const SurveyOptions& options, MemberFacts
   if (!page.ok() || page->status != 200) return;
   facts.metrics = status::Metrics::Parse(page->body);
   facts.clock_ahead = status::ClockAhead(page->date, asked, absl::Now());
+}
+
+// The members may have new addresses, or stand behind forwarded ports.
+void AskAtGivenEndpoints(const Invocation& invocation, const SurveyOptions& options,
+                         std::vector<MemberFacts>& all) {
+  std::vector<MemberFacts> given = SurveyOtherEndpoints(invocation, options, all);
+  for (MemberFacts& facts : all) {
+    const auto found = std::ranges::find_if(given, [&facts](const MemberFacts& one) {
+      return one.status && one.status->header.member_id == facts.member.id;
+    });
+    if (found == given.end()) continue;
+    found->member = facts.member;
+    facts = *found;
+  }
 }
 
 }  // namespace
@@ -65,7 +81,22 @@ std::vector<MemberFacts> Survey(const Invocation& invocation, const SurveyOption
       Ask(invocation, options, all[i]);
     }
   });
+  const auto responds = [](const MemberFacts& one) { return one.status.has_value(); };
+  if (members.ok() && std::ranges::none_of(all, responds))
+    AskAtGivenEndpoints(invocation, options, all);
   return all;
+}
+
+std::vector<MemberFacts> SurveyOtherEndpoints(const Invocation& invocation,
+                                              const SurveyOptions& options,
+                                              const std::vector<MemberFacts>& asked) {
+  std::vector<MemberFacts> others;
+  for (const std::string& endpoint : invocation.endpoints()) {
+    if (std::ranges::count(asked, endpoint, &MemberFacts::endpoint) == 0)
+      others.push_back({.endpoint = endpoint});
+  }
+  RunInParallel(others.size(), [&](size_t i) { Ask(invocation, options, others[i]); });
+  return others;
 }
 
 }  // namespace keelson::kvctl

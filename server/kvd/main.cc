@@ -1,4 +1,5 @@
 // kvd: one member of a Keelson cluster.
+#include <fcntl.h>
 #include <google/protobuf/stubs/common.h>
 #include <jemalloc/jemalloc.h>
 #include <unistd.h>
@@ -9,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "base/escape.h"
 #include "base/try.h"
 #include "base/version.h"
@@ -44,6 +46,18 @@ void PrintError(const absl::Status& status) {
   }
 }
 
+// A restore, or a single start, as root leaves files that the service's user cannot open.
+void PrintOwnerAdvice(const absl::Status& status, const keelson::server::KvdFlags& flags) {
+  if (!absl::StrContains(status.message(), "Permission denied")) return;
+  for (const std::string& directory : {flags.data_dir, flags.wal_dir}) {
+    if (directory.empty() || !absl::StrContains(status.message(), directory)) continue;
+    std::fprintf(stderr,
+                 "kvd: if another user has restored or started this member, give the files to "
+                 "this process's user: chown -R %u:%u %s\n",
+                 geteuid(), getegid(), directory.c_str());
+  }
+}
+
 // Its log is written out when it is gone: the reason for an end is the last line.
 absl::Status RunMember(const keelson::server::KvdFlags& flags) {
   keelson::server::Kvd kvd(flags, keelson::server::kEntryVersion,
@@ -59,6 +73,17 @@ absl::Status RunAndRejoin(const keelson::server::KvdFlags& flags) {
     absl::Status status = RunMember(flags);
     if (!flags.auto_join || !keelson::server::IsMemberRemoved(status)) return status;
     KEELSON_TRY(keelson::server::MoveRemovedMemberAside(flags));
+  }
+}
+
+// Scripts send SIGHUP after they have rotated a log or renewed a certificate, which kvd notices by
+// itself. A member that runs on a terminal still ends with it.
+void IgnoreHangUpWithoutTerminal() {
+  const int terminal = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+  if (terminal >= 0) {
+    close(terminal);
+  } else {
+    std::signal(SIGHUP, SIG_IGN);
   }
 }
 
@@ -103,9 +128,11 @@ int main(int argc, char** argv) {
     return 0;
   }
   std::signal(SIGPIPE, SIG_IGN);
+  IgnoreHangUpWithoutTerminal();
   keelson::server::RaiseOpenFileLimit();
   if (const absl::Status status = RunAndRejoin(*flags); !status.ok()) {
     PrintError(status);
+    PrintOwnerAdvice(status, *flags);
     return keelson::server::IsMemberRemoved(status) ? 3 : 1;
   }
   return 0;

@@ -76,12 +76,16 @@ std::string DescribeIgnoredFlags(const NodeOptions& options, const Identity& ide
     absl::StrAppend(&text,
                     ". This member began alone and stays a cluster of its own. To begin a new "
                     "cluster with the others: stop it, move ",
-                    DirectoryFlags(options), " away, and start it again");
+                    DirectoryFlags(options),
+                    " away, and start it again. To keep its keys, restore its backup on all "
+                    "members, with this --initial-cluster");
   } else if (moved) {
     const std::string urls = absl::StrJoin(options.peer_urls, ",");
     absl::StrAppend(&text, ". The others reach this member at ", absl::StrJoin(known, ","),
                     "; if that is now ", urls, ", type: kvctl member update ",
-                    Hex(identity.member.value()), " --peer-urls ", urls);
+                    Hex(identity.member.value()), " --peer-urls ", urls,
+                    ". That command needs a quorum. If most members have moved, restore their "
+                    "addresses, or continue as after the loss of the majority");
   }
   return text;
 }

@@ -121,7 +121,10 @@ absl::StatusOr<Inspection> Inspect(FileSystem& fs, const std::string& data_dir) 
         data_dir, " is not a member's data directory, because it lacks member/identity"));
   }
   const std::string member = JoinPath(data_dir, "member");
-  const auto lock = fs.Lock(JoinPath(member, "lock"));
+  // A restored directory has no lock yet. One that root creates would keep the member's user out.
+  KEELSON_TRY_VALUE(has_lock, fs.Exists(JoinPath(member, "lock")));
+  const absl::StatusOr<std::unique_ptr<storage::FileLock>> lock =
+      has_lock ? fs.Lock(JoinPath(member, "lock")) : std::unique_ptr<storage::FileLock>();
   if (absl::IsFailedPrecondition(lock.status())) {
     return absl::FailedPreconditionError(
         absl::StrCat(data_dir, " is in use: stop its kvd, or ask it by `kvctl endpoint status`"));

@@ -224,6 +224,55 @@ class RestartGuardsTest(TlsMembers):
         found = json.loads(self.kvd("inspect", "m1", "-o", "json").stdout)
         self.assertEqual((found["keys"], found["revision"], len(found["members"])), (1, 2, 2))
 
+    def test_inspect_leaves_no_file_in_a_restored_directory(self):
+        self.serve("m1")
+        self.back_up_and_wipe()
+        self.assertEqual(self.restore(), 0)
+        before = set((self.dir / "m1").rglob("*"))
+        self.assertEqual(self.kvd("inspect", "m1").returncode, 0)
+        self.assertEqual(set((self.dir / "m1").rglob("*")), before)
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can start a member as another user")
+    def test_a_member_whose_files_belong_to_root_advises_chown(self):
+        self.serve("m1")
+        self.end("m1")
+        self.dir.chmod(0o755)
+        done = subprocess.run([shutil.copy(self.binaries / "kvd", self.dir), "--data-dir=m1"], cwd=self.dir,
+                              user=65534, group=65534, capture_output=True, text=True, timeout=30)
+        self.assertIn("chown -R 65534:65534 m1", done.stderr)
+
+    def test_members_with_new_addresses_are_diagnosed_and_one_continues(self):
+        self.serve("m1")
+        self.grow("m2")
+        self.must("m1", "put", "k", "kept")
+        self.kill_all()
+        self.clients["m1"], self.peers["m1"] = self.clients["m3"], self.peers["m3"]
+        self.serve("m1")
+        self.assertIn("That command needs a quorum", self.log("m1"))
+        self.assertIn("If most members have new addresses", self.ask("m1", "doctor").stdout)
+        self.serve("m1", FORCE)
+        self.expect_value("m1", "kept")
+
+    def test_doctor_fails_if_the_endpoints_are_separate_stores(self):
+        self.serve("m1")
+        self.serve("m2", self.first_flags("m1") | {"data-dir": "m2"})  # It has the same ids.
+        self.serve("m3", {"initial-cluster": f"m3={self.url('m3')}"})
+        for other in ("m2", "m3"):
+            done = self.run_kvctl("--endpoints", self.endpoints("http", ["m1", other]), "doctor")
+            self.assertEqual((done.returncode, "belong to different clusters" in done.stdout), (1, True), done.stdout)
+        aliases = f"127.0.0.1:{self.clients['m1']},localhost:{self.clients['m1']}"
+        self.assertNotIn("different clusters", self.run_kvctl("--endpoints", aliases, "doctor").stdout)
+
+    def test_a_member_without_a_terminal_survives_sighup(self):
+        self.processes["m1"] = subprocess.Popen(
+            [self.binaries / "kvd", *(f"--{flag}={value}" for flag, value in self.first_flags("m1").items()),
+             f"--listen-peer-urls={self.url('m1')}", "--log-outputs=m1.log",
+             *(f"--{kind}-client-urls={self.endpoints('http', ['m1'])}" for kind in ("listen", "advertise"))],
+            cwd=self.dir, start_new_session=True)
+        self.must("m1", "put", "k", "before")
+        self.processes["m1"].send_signal(signal.SIGHUP)
+        self.must("m1", "put", "k", "after")
+
     def test_a_member_whose_log_files_were_emptied_gets_its_writes_back(self):
         self.serve("m1")
         self.grow("m2", "m3")

@@ -57,7 +57,8 @@ std::string AdviceOnUsers(absl::string_view text) {
   }
   if (absl::StrContains(text, "etcdserver: permission denied")) {
     return "`kvctl auth can-i` checks a permission. An admin grants one with `kvctl role "
-           "grant-permission`, or with `kvctl role grant-app` for an application.";
+           "grant-permission`, or with `kvctl role grant-app` for an application. Compaction, "
+           "snapshots, and changes of members or users need the role root.";
   }
   if (absl::StrContains(text, "permission is not granted to the role")) {
     return "Name the range as it was granted: `kvctl role get ROLE` shows them.";

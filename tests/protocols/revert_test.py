@@ -82,6 +82,11 @@ class RevertTest(servers.ClusterTest):
         for prefix in ("/other", "/app/a"):
             self.assertIn("permission denied", self.refused("revert", prefix, *flags))
 
+    def test_a_refused_compaction_names_the_role_that_it_needs(self):
+        for line in ("put a x", "user add root:secret", "user add ann:secret", "auth enable"):
+            self.cluster.etcdctl(*line.split())
+        self.assertIn("need the role root", self.refused("compact", "2", "--user", "ann:secret"))
+
     def test_a_dry_run_takes_no_place_in_the_log(self):
         def log_index():
             return json.loads(self.cluster.kvctl("endpoint", "status", "-o", "json"))[0]["Status"]["raftIndex"]

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "base/json.h"
 #include "base/try.h"
+#include "cluster/compose/template.h"
 #include "cluster/schedule/eligible.h"
 
 namespace keelson::kvctl {
@@ -180,20 +181,53 @@ class DatabaseTuner {
   DatabaseTuning& result_;
 };
 
-std::string ServiceOverrideOf(const DatabaseTuning& tuning) {
-  std::string keys, arguments, command = "    command:\n";
-  for (const std::string& word : tuning.command)
-    absl::StrAppend(&command, "      - ", JsonString(absl::StrReplaceAll(word, {{"$", "$$"}})),
-                    "\n");
-  for (const auto& [key, value, reason] : tuning.settings) {
-    if (key == "command") {
-      absl::StrAppend(&arguments, "      - ", absl::StrReplaceAll(value, {{" ", "\n      - "}}),
-                      "  # ", reason, "\n");
-    } else {
-      absl::StrAppend(&keys, "    ", key, ": ", value, "  # ", reason, "\n");
-    }
+std::string CommandOverrideOf(const DatabaseTuning& tuning) {
+  const JsonValue& written = tuning.written_command;
+  std::string items, comments, line = written.text;
+  for (const JsonValue& word : written.items)
+    absl::StrAppend(&items, "      - ", ToJson(word), "\n");
+  if (written.is_null()) {
+    for (const std::string& word : tuning.command)
+      absl::StrAppend(&items, "      - ", JsonString(absl::StrReplaceAll(word, {{"$", "$$"}})),
+                      "\n");
   }
-  return arguments.empty() ? keys : absl::StrCat(command, arguments, keys);
+  for (const auto& [key, value, reason] : tuning.settings) {
+    if (key != "command") continue;
+    absl::StrAppend(&items, "      - ", absl::StrReplaceAll(value, {{" ", "\n      - "}}), "  # ",
+                    reason, "\n");
+    absl::StrAppend(&comments, "    # ", value, ": ", reason, "\n");
+    absl::StrAppend(&line, " ", value);
+  }
+  if (comments.empty()) return "";
+  // A text is split into words only after its variables have been filled in.
+  return written.is_text() ? absl::StrCat(comments, "    command: ", JsonString(line), "\n")
+                           : absl::StrCat("    command:\n", items);
+}
+
+std::string ServiceOverrideOf(const DatabaseTuning& tuning) {
+  std::string text = CommandOverrideOf(tuning);
+  for (const auto& [key, value, reason] : tuning.settings) {
+    if (key != "command") absl::StrAppend(&text, "    ", key, ": ", value, "  # ", reason, "\n");
+  }
+  return text;
+}
+
+// An included project can have variables of its own, which the override file would not see.
+bool YieldsCommand(const std::string& text, const compose::Variables& variables,
+                   const std::vector<std::string>& command) {
+  compose::Lookup lookup{.find =
+                             [&variables](const std::string& name) {
+                               const auto found = variables.find(name);
+                               return found == variables.end() ? nullptr : &found->second;
+                             },
+                         .missing = [](const std::string&) {}};
+  const auto unquoted = [](const std::string& words) {
+    return absl::StrReplaceAll(words, {{"\"", ""}, {"'", ""}, {"\\", ""}});
+  };
+  const std::string filled = unquoted(compose::Interpolate(text, &lookup).value_or(""));
+  return std::all_of(command.begin() + 1, command.end(), [&](const std::string& word) {
+    return absl::StrContains(filled, unquoted(word));
+  });
 }
 
 }  // namespace
@@ -220,6 +254,26 @@ absl::StatusOr<std::vector<DatabaseTuning>> TuneDatabases(const model::Applicati
     }
   }
   return tunings;
+}
+
+void KeepVariables(const compose::Project& written, std::vector<DatabaseTuning>* tunings) {
+  const JsonValue* const services = written.model.Find("services");
+  for (DatabaseTuning& tuning : *tunings) {
+    if (tuning.command.size() < 2) continue;
+    const JsonValue* const service = services ? services->Find(tuning.service) : nullptr;
+    const JsonValue* const command = service ? service->Find("command") : nullptr;
+    if (command != nullptr) {
+      const std::string text =
+          command->is_text() ? command->text : absl::StrJoin(service->TextsOf("command"), " ");
+      if (compose::VariablesIn(text).empty()) continue;
+      tuning.written_command = *command;
+      if (YieldsCommand(text, written.variables, tuning.command)) continue;
+    }
+    tuning.settings.clear();
+    tuning.remarks = {
+        "It is not tuned, because its command may have variables that an override file does not "
+        "see. Run this command on the file that defines the service."};
+  }
 }
 
 std::string OverrideFileOf(const std::vector<DatabaseTuning>& tunings) {

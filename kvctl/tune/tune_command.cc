@@ -1,5 +1,6 @@
 // tune: settings for the store, or for the databases of an application.
 #include <ostream>
+#include <sstream>
 
 #include "absl/algorithm/container.h"
 #include "base/json.h"
@@ -29,11 +30,27 @@ std::string TuningsJson(const std::vector<DatabaseTuning>& tunings) {
   return JsonObject().Raw("services", services.Done()).Done();
 }
 
+// `input` stands for the standard input, which can be read only once.
+absl::StatusOr<compose::Project> Load(const Invocation& invocation, const std::string& input,
+                                      bool interpolate) {
+  compose::Options options = LoadOptionsOf(invocation.flags(), invocation.environment());
+  options.interpolate = options.check_consistency = options.read_service_files = interpolate;
+  if (interpolate) {
+    options.services = invocation.arguments();
+  } else {
+    options.profiles = {"*"};
+  }
+  std::istringstream in(input);
+  return compose::Load(options, *compose::DiskFiles(in));
+}
+
 ExitCode RunTune(Invocation& invocation) {
   const std::vector<std::string>& named = invocation.arguments();
   if (!invocation.flags().Bool("databases") && named.empty() && !SelectsProject(invocation.flags()))
     return TuneStore(invocation);
-  KVCTL_PARSE_VALUE(invocation, project, LoadProject(invocation, named));
+  std::ostringstream input;
+  if (absl::c_linear_search(invocation.flags().List("file"), "-")) input << invocation.in().rdbuf();
+  KVCTL_PARSE_VALUE(invocation, project, Load(invocation, input.str(), /*interpolate=*/true));
   PrintNotices(invocation, project);
   KVCTL_PARSE_VALUE(invocation, package,
                     compose::Pack(project, *compose::DiskFiles(invocation.in())));
@@ -51,9 +68,8 @@ ExitCode RunTune(Invocation& invocation) {
   if (tunings->size() < std::max<size_t>(named.size(), 1))
     return invocation.Misused(
         "only services with an image of PostgreSQL, MySQL, MariaDB, Redis or Valkey can be tuned");
-  if (absl::c_any_of(*tunings, [](const auto& one) { return one.command.size() > 1; }))
-    invocation.err() << "The output repeats each command with its variables filled in, so check it "
-                        "for passwords.\n";
+  KeepVariables(Load(invocation, input.str(), /*interpolate=*/false).value_or(compose::Project()),
+                &*tunings);
   invocation.writer().Show({.plain = OverrideFileOf(*tunings), .json = TuningsJson(*tunings)});
   return kOk;
 }

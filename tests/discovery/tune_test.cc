@@ -26,6 +26,40 @@ TEST(TuneTest, PostgreSqlKeepsItsOwnArguments) {
   EXPECT_EQ(db.limits.shm_size, 512 << 20);
 }
 
+// The override file for a Redis whose password is in .env.
+std::string OverrideWithPassword(const std::string& command, const compose::Variables& visible) {
+  const std::map<std::string, std::string> files = {
+      {"compose.yaml", "services: {db: {image: redis, mem_limit: 1g, command: " + command + "}}"},
+      {".env", "PASSWORD=s3cret"}};
+  compose::MemoryFiles disk = compose::ShopFiles(files);
+  auto tunings =
+      *kvctl::TuneDatabases(compose::Pack(compose::LoadShop(files), disk)->application, {});
+  compose::Project written = compose::LoadShop(
+      files, {.interpolate = false, .check_consistency = false, .read_service_files = false});
+  written.variables = visible;
+  kvctl::KeepVariables(written, &tunings);
+  return OverrideFileOf(tunings);
+}
+
+TEST(TuneTest, TheOverrideKeepsTheVariablesOfTheCommand) {
+  for (const char* const command : {"'redis-server --requirepass \"${PASSWORD}\"'",
+                                    "[redis-server, --requirepass, $PASSWORD]"}) {
+    const std::string text = OverrideWithPassword(command, {{"PASSWORD", "s3cret"}});
+    EXPECT_THAT(text, ::testing::Not(::testing::HasSubstr("s3cret")));
+    const compose::Project merged =
+        compose::LoadShop({{"compose.yaml", "services: {db: {image: redis}}"},
+                           {"compose.override.yaml", text},
+                           {".env", "PASSWORD=new"}});
+    EXPECT_THAT(merged.model.Find("services")->Find("db")->TextsOf("command"),
+                ElementsAre("redis-server", "--requirepass", "new", "--maxmemory", "512mb"));
+  }
+}
+
+TEST(TuneTest, ACommandWithVariablesOfAnIncludedProjectIsNotOverridden) {
+  EXPECT_THAT(OverrideWithPassword("[--requirepass, $PASSWORD]", {}),
+              ::testing::HasSubstr("  db: {}\n"));
+}
+
 TEST(TuneTest, DatabasesWithoutASizeShareHalfOfTheHost) {
   const auto db =
       Tuned("db: {image: redis}, other: {image: 'localhost:5000/mysql:8'}, web: {image: redis-ui}");

@@ -35,7 +35,7 @@ struct SurveyOptions {
 // Asks the members of the cluster, or where nobody can list them those of --endpoints.
 std::vector<MemberFacts> Survey(const Invocation& invocation, const SurveyOptions& options);
 
-// Asks those of --endpoints that are not the endpoint of one of `asked`. The facts have no `member`.
+// Asks those of --endpoints that are not among `asked`. The facts have no `member`.
 std::vector<MemberFacts> SurveyOtherEndpoints(const Invocation& invocation,
                                               const SurveyOptions& options,
                                               const std::vector<MemberFacts>& asked);

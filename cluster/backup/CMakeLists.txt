@@ -1,7 +1,8 @@
 keelson_sanitize_quickly()
 keelson_compile_quickly()
-keelson_library(keelson_backup_catalog SRCS catalog.cc DEPS keelson_model)
-keelson_library(keelson_backup_spool SRCS holes.cc place_file.cc spool.cc DEPS keelson_rsync)
+keelson_library(keelson_backup_catalog SRCS catalog.cc volume_drivers.cc DEPS keelson_model)
+keelson_library(keelson_backup_spool SRCS holes.cc loaded_volume.cc place_file.cc spool.cc
+  DEPS keelson_model keelson_rsync)
 keelson_library(keelson_backup_leader
   SRCS back_up.cc coordinator.cc metrics.cc order_runner.cc restore.cc restore_file.cc restore_plan.cc run.cc trial.cc
   DEPS keelson_backup_catalog keelson_agent)

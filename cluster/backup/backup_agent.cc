@@ -8,6 +8,7 @@
 #include "cluster/backup/order_runner.h"
 #include "cluster/backup/quiesce.h"
 #include "cluster/backup/restore_receiver.h"
+#include "cluster/backup/volume_drivers.h"
 #include "cluster/drivers/restic/child.h"
 #include "cluster/drivers/rsync/process.h"
 
@@ -97,6 +98,7 @@ agent::Background BackupAgent::Reconcile() {
 
 agent::Background BackupAgent::CheckPrograms() {
   host_.SetFeature(model::kFileRestoreFeature, absl::OkStatus());
+  host_.SetFeature(kBoundRestoreFeature, absl::OkStatus());
   // The first check blocks, because a report without the feature means an old agent.
   absl::Status found = FindPrograms();
   while (true) {

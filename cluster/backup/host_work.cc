@@ -18,6 +18,7 @@
 #include "base/try.h"
 #include "cluster/backup/container_command.h"
 #include "cluster/backup/holes.h"
+#include "cluster/backup/loaded_volume.h"
 #include "cluster/backup/place_file.h"
 #include "cluster/backup/save.h"
 #include "cluster/drivers/engine/container_api.h"
@@ -125,13 +126,11 @@ absl::Status CheckNotKilled(const engine::Docker& docker, const std::string& con
 absl::Status TryVolumes(const Site& site, const Cancelled& cancelled, Step& step) {
   const std::string& container = step.order.container;
   std::vector<ContainerCommand> commands;
-  bool loads = false;
   for (const auto& [backup, rule] : step.order.volumes) {
     commands.insert(commands.begin(),
                     {"the load of " + backup.volume, container, rule.load,
                      absl::StrCat(FetchDirectory(site, step, backup), "/", kDumpEntry)});
     commands.push_back({"the check of " + backup.volume, container, rule.check});
-    loads |= !rule.load.empty();
   }
   absl::Status result = AwaitService(site.docker, container, cancelled, &step.output);
   for (ContainerCommand& command : commands) {
@@ -139,8 +138,18 @@ absl::Status TryVolumes(const Site& site, const Cancelled& cancelled, Step& step
     if (result.ok() && !command.words.empty())
       result = RunInContainer(site.docker, command, &step.output);
   }
+
+  std::vector<LoadedVolume> loaded;
+  for (const auto& [backup, rule] : step.order.volumes) {
+    if (!result.ok() || rule.load.empty()) continue;
+    const std::string directory = FetchDirectory(site, step, backup);
+    loaded.emplace_back(backup, absl::StrCat(directory, "/", kDumpEntry), directory + "/data");
+  }
   result.Update(site.docker.Run(engine::StopContainer(container, absl::Hours(1))).status());
-  return result.ok() && loads ? CheckNotKilled(site.docker, container) : result;
+  if (!result.ok() || loaded.empty()) return result;
+  KEELSON_TRY(CheckNotKilled(site.docker, container));
+  for (const LoadedVolume& volume : loaded) KEELSON_TRY(volume.Check());
+  return absl::OkStatus();
 }
 
 // A killed restic leaves its lock behind. While the caller holds the lock in the store, no other

@@ -15,7 +15,10 @@ std::string StageLock(const MountPointRestore& restore) { return restore.stage +
 
 // After a reboot, the disk may not be mounted yet.
 absl::Status CheckBothPresent(const MountPointRestore& restore) {
-  if (!restore.IsMounted())
+  if (restore.is_plain_directory &&
+      !(restore.disk.Exists(restore.path) && restore.disk.Exists(restore.aside)))
+    return absl::UnavailableError(restore.path + " or its copy has disappeared; mount its disk");
+  if (!restore.is_plain_directory && !restore.IsMounted())
     return absl::UnavailableError(restore.path + " is no longer a mount point; mount its disk");
   if (restore.disk.Exists(StagedData(restore))) return absl::OkStatus();
   return absl::UnavailableError("the restored files are no longer in " + restore.stage);

@@ -1,5 +1,6 @@
 // The restore of a host path that is a mount point, and so cannot be renamed. Its former files are
 // copied out before the switch, and the restored ones are copied in afterwards.
+// A directory that a volume binds is restored in the same way.
 #pragma once
 
 #include <functional>
@@ -18,6 +19,7 @@ struct MountPointRestore {
   std::string aside = {};  // Receives the former files.
   std::string stage = {};  // Holds the restored files, which have to outlast their run.
   std::function<bool(int64_t bytes)> progress = {};
+  bool is_plain_directory = false;  // Then `aside` is on the same disk.
 
   bool IsMounted() const;
   absl::Status Prepare(const std::string& fetched) const;

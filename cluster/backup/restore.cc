@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/backup/procedures.h"
 #include "cluster/backup/trial.h"
+#include "cluster/backup/volume_drivers.h"
 #include "cluster/schedule/move_plan.h"
 
 namespace keelson::backup {
@@ -52,7 +53,7 @@ bool IsFormerDataInTrash(const model::ClusterView& view, const model::Move& move
                          const std::string& name) {
   const model::Volume& next = move.volumes.at(name).next;
   if (move.keep_old || !move.from || !view.IsLive(*move.from) ||
-      next.kind == model::DataKind::kHostPath)
+      next.kind == model::DataKind::kHostPath || BoundDirectoryIn(move, name))
     return false;
   const auto& source = view.hosts().at(*move.from).info;
   return source && !source->HasVolume(move.from == move.to ? SetAsideName(name, next) : name);
@@ -72,9 +73,10 @@ void NoteRestored(Run& run, const RestoreGroup& group, const model::Move& move,
     }
     if (is_in_trash && move.from == move.to) continue;
     if (existing.contains(name) && !IsPartOfAnother(move, name)) {
-      run.request().notes.push_back(absl::StrCat(
-          "the former data on ", move.to, " stays as ",
-          SetAsideName(next.kind == model::DataKind::kHostPath ? next.path : name, next)));
+      const std::string& own = next.kind == model::DataKind::kHostPath ? next.path : name;
+      run.request().notes.push_back(
+          absl::StrCat("the former data on ", move.to, " stays as ",
+                       SetAsideName(BoundDirectoryIn(move, name).value_or(own), next)));
     }
     if (!is_in_trash && volume.into.record && volume.into.record->host != move.to &&
         run.view().hosts().contains(volume.into.record->host))
@@ -90,12 +92,12 @@ Future<Done> Switch(Run& run, std::vector<RestoreGroup> groups) {
   std::vector<model::RecordName> names;
   std::set<std::string> existing;
   for (RestoreGroup& group : groups) {
-    KEELSON_CHECK(group.move.parameters.size() >= group.volumes.size(),
-                  "a restore switches only after all of its volumes are fetched");
     absl::Status valid = CheckHost(run.view(), group.move.to);
     valid.Update(CheckUnchanged(run.view(), group.move));
     if (!valid.ok()) co_return valid;
     for (const auto& [name, volume] : group.volumes) {
+      KEELSON_CHECK(group.move.parameters.contains(name),
+                    "a restore switches only after all of its volumes are fetched");
       if (run.view().hosts().at(group.move.to).info->HasVolume(name)) existing.insert(name);
     }
     group.move.requested = group.move.since = run.leader().now();

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
 #include "cluster/backup/run.h"
+#include "cluster/backup/volume_drivers.h"
 #include "cluster/model/deleted_volume.h"
 #include "cluster/model/inventory.h"
 #include "cluster/model/slot_hostname.h"
@@ -78,11 +79,8 @@ absl::Status CheckRestorable(const RestoreScope& scope, const std::string& name,
   if (into.record && into.record->owner.app() != scope.app)
     return refuse("it belongs to " + into.record->owner.app().str());
   if (into.unsupported) return refuse(*into.unsupported);
-  if (scope.application && scope.application->volumes.contains(name)) {
-    const model::VolumeSpec& spec = scope.application->volumes.at(name);
-    if (!spec.driver_opts.empty() || (!spec.driver.empty() && spec.driver != "local"))
-      return refuse(
-          "it has a driver or driver_opts; restore it into a project without them, or with restic");
+  if (scope.application) {
+    if (const auto obstacle = DriverObstacleOf(*scope.application, name)) return refuse(*obstacle);
   }
   if (volume.backup.method != model::BackupMethod::kDump) return absl::OkStatus();
   if (ActiveRelease(scope.view, scope.app) == nullptr)
@@ -154,6 +152,7 @@ absl::StatusOr<RestoredVolumes> SelectBackups(const RestoreScope& scope, const C
   KEELSON_TRY(NameInnerPaths(volumes, &request->volumes));
   std::erase_if(volumes, [&](const auto& entry) {
     if (!request->volumes.empty()) return !request->volumes.contains(entry.first);
+    if (scope.application && IsInMemory(*scope.application, entry.first)) return true;
     if (!IsHostsOwn(entry.second.into)) return false;
     request->notes.push_back(entry.first +
                              " is not managed by Keelson, and is restored only if you name it");
@@ -218,6 +217,18 @@ void AddVolumes(const RestoreScope& scope, model::Millis now, RestoreGroup* grou
     if (into.record && !(move.from && scope.view.IsLive(*move.from))) move.from = into.record->host;
   }
   schedule::AddUsers(scope.view, &move);
+  if (scope.application) AddDriverOptions(*scope.application, &move);
+}
+
+absl::Status CheckBoundRestores(const model::ClusterView& view, const model::Move& move) {
+  for (const auto& [name, volume] : move.volumes) {
+    if (!BoundDirectoryIn(move, name) ||
+        view.hosts().at(move.to).info->features.contains(kBoundRestoreFeature))
+      continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the agent of ", move.to, " is too old to restore ", name, ", which has driver_opts"));
+  }
+  return absl::OkStatus();
 }
 
 // An older agent would delete it at once.
@@ -357,6 +368,7 @@ absl::StatusOr<std::vector<RestoreGroup>> PlanRestore(const RestoreScope& scope,
     group.move.to = host;
     AddVolumes(scope, now, &group);
     group.move.keep_old = !CanTrashFormerData(scope.view, group);
+    KEELSON_TRY(CheckBoundRestores(scope.view, group.move));
     KEELSON_TRY(CheckNothingStays(scope, group.move, &request->notes));
     KEELSON_TRY(CheckUnchanged(scope.view, group.move));
     groups.push_back(std::move(group));

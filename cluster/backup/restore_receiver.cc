@@ -10,6 +10,7 @@
 #include "cluster/backup/mount_point.h"
 #include "cluster/backup/restore_plan.h"
 #include "cluster/backup/site.h"
+#include "cluster/backup/volume_drivers.h"
 #include "cluster/content/store.h"
 #include "cluster/drivers/engine/container_api.h"
 #include "cluster/drivers/engine/volume_api.h"
@@ -25,6 +26,7 @@ struct RestoreNote {
   bool had_volume = false;
   std::optional<std::string> deliveries = {};
   bool is_mount_point = false;
+  bool is_plain_directory = false;
 };
 
 void Describe(model::Fields<RestoreNote>& field) {
@@ -32,6 +34,7 @@ void Describe(model::Fields<RestoreNote>& field) {
   field("had_volume", &RestoreNote::had_volume);
   field("deliveries", &RestoreNote::deliveries);
   field("is_mount_point", &RestoreNote::is_mount_point);
+  field("is_plain_directory", &RestoreNote::is_plain_directory);
 }
 
 }  // namespace
@@ -48,6 +51,7 @@ class RestoreReceiver::Placement {
         work_(work),
         name_(name),
         next_(work.move.volumes.at(name).next),
+        bound_(BoundDirectoryIn(work.move, name)),
         aside_(SetAsideName(name, next_)),
         note_(absl::StrCat(parts.data_directory, "/backup-notes/restores/", next_.generation, "-",
                            FileNameOf(name))) {}
@@ -56,12 +60,12 @@ class RestoreReceiver::Placement {
     if (disk_.Exists(AsidePath().value_or("")))
       return absl::AlreadyExistsError(absl::StrCat("the host has ", aside_, " already; try again"));
     if (is_in_engine()) return CheckEngineVolume();
+    if (bound_) KEELSON_TRY(CheckEngineVolume());
     KEELSON_TRY_VALUE(path, PathOf(name_));
-    if (next_.kind != model::DataKind::kHostPath && IsMountPoint(path))
+    if (!UsersPath() && IsMountPoint(path))
       return absl::FailedPreconditionError(
           path + " is a mount point, and cannot be set aside; restore it with restic");
-    if (next_.kind != model::DataKind::kHostPath || is_recorded_here() || !disk_.Exists(path) ||
-        IsVacant(disk_, trees_, path))
+    if (!UsersPath() || is_recorded_here() || !disk_.Exists(path) || IsVacant(disk_, trees_, path))
       return absl::OkStatus();
     return absl::AlreadyExistsError(path +
                                     " has other data; move that away, or choose another host");
@@ -72,8 +76,11 @@ class RestoreReceiver::Placement {
     const auto fetched = work_.move.parameters.find(name_);
     if (fetched == work_.move.parameters.end() || !IsWhole(fetched->second))
       return absl::AbortedError("the restore was interrupted; run it again");
-    if (const auto mount = AsMountPoint(); mount && mount->IsMounted()) {
-      const RestoreNote note{.had_volume = is_recorded_here(), .is_mount_point = true};
+    if (const auto mount = AsMountPoint(); mount && (bound_ || mount->IsMounted())) {
+      const RestoreNote note{.had_volume = is_recorded_here(),
+                             .is_mount_point = true,
+                             .is_plain_directory = !mount->IsMounted()};
+      if (!disk_.Exists(mount->path)) KEELSON_TRY(disk_.MakeDirectory(mount->path, {.mode = 0755}));
       KEELSON_TRY(mount->Prepare(fetched->second));
       return WriteNote(note_, model::EncodeText(note));
     }
@@ -94,7 +101,8 @@ class RestoreReceiver::Placement {
   absl::Status Finish() const {
     KEELSON_TRY(ReleaseAlias().status());
     const auto note = ReadNote();
-    if (const auto mount = AsMountPoint(); mount && note.ok() && note->is_mount_point)
+    if (const auto mount = AsMountPoint(note.value_or(RestoreNote()));
+        mount && note.ok() && note->is_mount_point)
       return mount->Finish();
     const auto aside = note.ok() ? AsidePath() : note.status();
     if (!aside.ok() || trees_.InodeOf(*aside) == note->inode) return aside.status();
@@ -104,8 +112,9 @@ class RestoreReceiver::Placement {
   absl::Status Commit() const {
     const auto note = ReadNote();
     if (!note.ok()) return absl::IsNotFound(note.status()) ? RemoveStage() : note.status();
-    if (const auto mount = AsMountPoint(); mount && note->is_mount_point) {
+    if (const auto mount = AsMountPoint(*note); mount && note->is_mount_point) {
       KEELSON_TRY(mount->Commit());
+      KEELSON_TRY(CreateInEngine(name_));
       if (!note->had_volume && IsVacant(disk_, trees_, mount->aside)) return RemoveAside();
       disk_.RemoveAll(note_);
       return RemoveStage();
@@ -145,25 +154,30 @@ class RestoreReceiver::Placement {
 
  private:
   bool is_in_engine() const {
-    return next_.kind == model::DataKind::kNamedVolume ||
-           next_.kind == model::DataKind::kAnonymousVolume;
+    return !bound_ && (next_.kind == model::DataKind::kNamedVolume ||
+                       next_.kind == model::DataKind::kAnonymousVolume);
+  }
+  // The place of the files, if a user has chosen it.
+  std::optional<std::string> UsersPath() const {
+    return next_.kind == model::DataKind::kHostPath ? next_.path : bound_;
   }
   bool is_recorded_here() const {
     return work_.move.from == next_.host && work_.move.volumes.at(name_).replaces != 0;
   }
 
-  // Absent unless the volume is a host path, whether or not a disk is mounted there now.
-  std::optional<MountPointRestore> AsMountPoint() const {
-    if (next_.kind != model::DataKind::kHostPath || !next_.path.starts_with('/'))
-      return std::nullopt;
-    const std::string path = trees_.Resolve(next_.path);
+  // Absent unless the volume has a UsersPath, whether or not a disk is mounted there now.
+  std::optional<MountPointRestore> AsMountPoint(const RestoreNote& note = {}) const {
+    const std::string chosen = UsersPath().value_or("");
+    if (!chosen.starts_with('/')) return std::nullopt;
+    const std::string path = trees_.Resolve(chosen);
     return MountPointRestore{disk_,
                              trees_,
                              path,
                              SetAsideName(path, next_),
                              absl::StrCat(parts_.data_directory, "/backup/restoring/",
                                           next_.generation, "-", FileNameOf(name_)),
-                             [this](int64_t) { return !work_.cancelled; }};
+                             [this](int64_t) { return !work_.cancelled; },
+                             note.is_plain_directory};
   }
 
   // With its note, a repeated Commit would copy a stage that is half deleted.
@@ -193,9 +207,9 @@ class RestoreReceiver::Placement {
 
   // The files may not exist. NotFound if the engine lacks the volume.
   absl::StatusOr<std::string> PathOf(const std::string& name) const {
-    if (next_.kind == model::DataKind::kHostPath) {
-      if (next_.path.starts_with('/')) return trees_.Resolve(next_.path);
-      return absl::FailedPreconditionError(next_.path + " is not a usable path");
+    if (const auto path = UsersPath()) {
+      if (path->starts_with('/')) return trees_.Resolve(*path);
+      return absl::FailedPreconditionError(*path + " is not a usable path");
     }
     if (!content::IsVolumeName(name) || name.find_first_of("?#%") != std::string::npos)
       return absl::InvalidArgumentError(name + " is not the name of a volume");
@@ -266,7 +280,11 @@ class RestoreReceiver::Placement {
     if (IsAlias().value_or(false)) return absl::OkStatus();
     auto volume = parts_.docker.Run(engine::InspectVolume(name_));
     if (!volume.ok()) return absl::IsNotFound(volume.status()) ? absl::OkStatus() : volume.status();
-    if (volume->driver != "local" || !volume->driver_options.empty() || IsMountPoint(volume->path))
+    if (bound_ && volume->driver_options != DriverOptionsIn(work_.move, name_))
+      return absl::FailedPreconditionError(
+          name_ + " has other driver_opts on this host; remove it there, or choose another host");
+    if (volume->driver != "local" ||
+        (!bound_ && (!volume->driver_options.empty() || IsMountPoint(volume->path))))
       return absl::FailedPreconditionError(
           name_ + " is not a plain volume on this host; choose another host");
     if (is_recorded_here() || volume->labels[engine::kProjectLabel] == next_.owner.app().str())
@@ -276,11 +294,12 @@ class RestoreReceiver::Placement {
   }
 
   absl::Status CreateInEngine(const std::string& name) const {
-    if (!is_in_engine()) return absl::OkStatus();
-    return parts_.docker
-        .Run(engine::CreateVolume(
-            {.name = name, .labels = {{engine::kProjectLabel, next_.owner.app().str()}}}))
-        .status();
+    if (!is_in_engine() && !bound_) return absl::OkStatus();
+    const engine::VolumeOptions options{name,
+                                        std::nullopt,
+                                        DriverOptionsIn(work_.move, name_),
+                                        {{engine::kProjectLabel, next_.owner.app().str()}}};
+    return parts_.docker.Run(engine::CreateVolume(options)).status();
   }
 
   absl::Status Fill(const std::string& fetched, const std::string& aside) const {
@@ -307,6 +326,7 @@ class RestoreReceiver::Placement {
   const agent::MoveWork& work_;
   const std::string& name_;
   const model::Volume& next_;
+  const std::optional<std::string> bound_;
   const std::string aside_;
   const std::string note_;
 };

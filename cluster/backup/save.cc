@@ -55,7 +55,9 @@ absl::Status Measure(const Site& site, SavedVolume& volume) {
   backup.mode = facts.st_mode & ALLPERMS;
   backup.uid = facts.st_uid;
   backup.gid = facts.st_gid;
-  backup.bytes = listing.bytes;
+  // A directory that has had many files stays large. LoadedVolume must know that it was empty.
+  const bool is_empty_dump = backup.method == BackupMethod::kDump && listing.inodes <= 1;
+  backup.bytes = is_empty_dump && !listing.is_file ? 0 : listing.bytes;
   volume.inodes = listing.inodes;
   return absl::OkStatus();
 }

@@ -2,6 +2,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/backup/volume_drivers.h"
 #include "cluster/model/backup_coverage.h"
 #include "cluster/model/keys.h"
 
@@ -45,7 +46,8 @@ VolumePlan PlanVolumes(model::ClusterView saved, const model::ApplicationSpec& a
   for (const auto& [name, volume] : CoverageOf(saved, application).volumes) {
     const auto spec = application.volumes.find(name);
     if (spec != application.volumes.end() && IsSharedStorage(spec->second)) continue;
-    if (new_volumes.contains(name) || (volume.data.ephemeral && !volumes.contains(name))) {
+    if (new_volumes.contains(name) || backup::IsInMemory(application, name) ||
+        (volume.data.ephemeral && !volumes.contains(name))) {
       plan.empty.insert(name);
     } else if (volume.record && volume.record->owner.app() != application.name) {
       continue;  // Its owner restores it. Until then, its record holds this application back.

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/try.h"
+#include "cluster/backup/volume_drivers.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/deploy.h"
 #include "cluster/control/images/image_delivery.h"
@@ -118,6 +119,16 @@ absl::Status AllowEmptyVolumes(const control::Context& context, const AppPlan& p
   return absl::OkStatus();
 }
 
+absl::Status CheckDrivers(const AppPlan& plan) {
+  for (const auto& [name, source] : plan.volumes.restored) {
+    const auto obstacle = backup::DriverObstacleOf(plan.release.application, name);
+    if (!obstacle) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "a recovery needs --new-volume ", name, ", because it cannot restore it: ", *obstacle));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status StartApplication(const control::Context& context, const AppPlan& plan) {
   KEELSON_TRY_VALUE(view, control::ReadCluster(context).Get());
   std::set<std::string> lacking = plan.volumes.lacking;
@@ -174,6 +185,8 @@ absl::StatusOr<AppPlan> PlanApplication(const RecoveryRequest& request,
   for (const std::string& name : plan.volumes.empty) report(name, " starts empty");
   for (const std::string& caveat : CaveatsOf(saved, release.application, plan.volumes))
     report("warning: ", caveat);
+  // A real run first stores the application, so that a user can repair it.
+  if (request.dry_run) KEELSON_TRY(CheckDrivers(plan));
   return plan;
 }
 

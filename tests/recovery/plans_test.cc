@@ -92,6 +92,13 @@ TEST_F(AppPlans, RestoreAVolumeOfTheImageThatTheSavedStoreDoesNotKnow) {
   EXPECT_TRUE(PlanVolumes(saved_, application_, volumes, {}).restored.contains("shop_db_1_data"));
 }
 
+TEST_F(AppPlans, StartATmpfsEmptyEvenIfItHasABackup) {
+  application_.volumes["shop_rows"].driver_opts = {{"type", "tmpfs"}, {"device", "tmpfs"}};
+  const model::Volume record{.host = "h1", .owner = {{app_, "db"}, 1}, .generation = 1};
+  const VolumeSources volumes = {{"shop_rows", {"nas", {.record = record}}}};
+  EXPECT_THAT(PlanVolumes(saved_, application_, volumes, {}).empty, Contains("shop_rows"));
+}
+
 TEST_F(AppPlans, WarnOfAReadOnlyHostPathAndOfDataFromBeforeAnEmptyStart) {
   const auto bind = [](const char* path) {
     return model::MountSpec{

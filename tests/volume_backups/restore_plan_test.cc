@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "cluster/backup/trial.h"
+#include "cluster/backup/volume_drivers.h"
 #include "tests/volume_backups/shop.h"
 
 namespace keelson::backup {
@@ -81,6 +82,30 @@ TEST_F(RestorePlanTest, AHostPathIsRestoredOnlyIfItIsNamed) {
   Deploy("services: {db: {image: db, volumes: ['/srv/rows:/rows']}}");
   EXPECT_THAT(Refusal(), HasSubstr("no volume is left"));
   EXPECT_EQ(Refusal({.volumes = {"shop/db/1:/srv/rows"}}), "");
+}
+
+std::string WithDrivers(const std::string& rows, const std::string& logs) {
+  return "services: {db: {image: db, volumes: ['rows:/rows', 'logs:/logs']}}\n"
+         "volumes: {rows: {driver_opts: {" +
+         rows + "}}, logs: {driver_opts: {" + logs + "}}}\n";
+}
+
+TEST_F(RestorePlanTest, AVolumeThatBindsADirectoryIsRestoredByAnAgentThatKnowsHow) {
+  Deploy(WithDrivers("type: none, o: bind, device: /srv/rows/", "type: tmpfs, device: tmpfs"));
+  EXPECT_THAT(Refusal(), HasSubstr("the agent of h1 is too old"));
+  model::HostInfo info = *view_.hosts().at("h1").info;
+  info.features[kBoundRestoreFeature] = {};
+  Put(model::InfoKey("h1"), ToJson(info));
+  const model::Move move = Plan().value().at(0).move;
+  EXPECT_THAT(move.volumes, ElementsAre(::testing::Key("shop_rows")));
+  EXPECT_EQ(BoundDirectoryIn(move, "shop_rows"), "/srv/rows");
+}
+
+TEST_F(RestorePlanTest, NeitherADeviceNorADirectoryWithOtherDataIsOverwritten) {
+  Deploy(WithDrivers("type: ext4, device: /dev/sdb", "o: bind, device: /srv/logs"));
+  EXPECT_THAT(Refusal({.volumes = {"shop_rows"}}), HasSubstr("it has a driver or driver_opts"));
+  Deploy(WithDrivers("o: bind, device: /srv", "o: bind, device: /srv/logs"));
+  EXPECT_THAT(Refusal({.volumes = {"shop_rows"}}), HasSubstr("overlaps with shop_logs"));
 }
 
 TEST_F(RestorePlanTest, ADumpIsNotRestoredWithoutALoadCommand) {

@@ -131,6 +131,37 @@ def mount_point(lab: Lab, _: int) -> str:
     return "1 disk"
 
 
+@check("backup-bound-volume", "a volume that binds a directory is restored in place, and on another host")
+def bound_volume(lab: Lab, _: int) -> str:
+    add_target(lab)
+    Project(lab, "image", "  everywhere: {<<: *base, deploy: {mode: global}}\n").up()
+    lab.on_all_hosts(lambda host: host.sh("mkdir -p /srv/bound"))
+    project = Project(lab, "bound", """\
+  db: {<<: *base, volumes: ["rows:/rows", "plain:/plain"]}
+volumes: {plain: {}, rows: {driver_opts: {type: none, o: bind, device: /srv/bound}}}
+""" + MANUAL)
+    project.up()
+    sh(project, "cd /rows; echo one > x; chown 12:34 .; chmod 750 .")
+    home = volume(project, "backup")[0]["host"]
+    other = lab[other_than(home)]
+
+    def restore(*words: str) -> None:
+        sh(project, "cd /rows; echo two | tee x later; chown 0:0 .")
+        volume(project, "restore", "--all", *words)
+        found = sh(project, "cd /rows; ls -A; cat x; stat -c %u:%g:%a .")
+        require(found == "x\none\n12:34:750\n", f"the volume has {found!r}")
+
+    restore()
+    require(lab[home].sh("cat /srv/bound.before-*/*").stdout == "two\ntwo\n", "the former files are lost")
+    other.write("/srv/bound/foreign", "kept\n")
+    fails(project.kvctl("volume restore", "--all", "--host", other.name, check=False), "has other data")
+    other.sh("rm /srv/bound/foreign; rmdir /srv/bound")
+    restore("--host", other.name)
+    require(other.sh("cat /srv/bound/x").stdout == "one\n", "the files are not in the directory")
+    require(lab[home].sh("cat /srv/bound/x").stdout == "two\n", "the former host has lost its files")
+    return "2 restores"
+
+
 @check("backup-job-volume", "a volume that only `run` mounts is backed up and restored")
 def job_volume(lab: Lab, _: int) -> str:
     add_target(lab)

@@ -167,11 +167,13 @@ def dumps_and_drills(lab: Lab, _: int) -> str:
 
 LOADED = """\
   db: {<<: *base, command: serve, volumes: ["forgotten:/rows", "piped:/piped"]}
+  idle: {<<: *base, command: serve, volumes: ["unread:/unread"]}
   deaf: {<<: *base, init: false, stop_grace_period: 1s, volumes: ["killed:/rows"],
          command: [sh, -c, "serve; true"]}
 volumes:
   forgotten: {x-backup: {dump: echo row, load: cat > /outside, check: test -s /outside}}
   piped: {x-backup: {check: cat /piped/absent | wc -l}}
+  unread: {x-backup: {dump: tar c -C /unread ., load: "true"}}
   killed: {x-backup: {dump: echo row, load: cat > /rows/x}}
 x-backup: {target: directory, schedule: manual}
 """
@@ -182,11 +184,13 @@ def lost_loads(lab: Lab, _: int) -> str:
     add_target(lab)
     project = Project(lab, "loaded", LOADED)
     project.up()
+    sh(project, "echo row > /unread/x", "idle")
     volume(project, "backup")
     fails(project.kvctl("volume drill loaded_forgotten", check=False), "the check of loaded_forgotten exited")
     fails(project.kvctl("volume drill loaded_piped", check=False), "the check of loaded_piped exited")
     fails(project.kvctl("volume restore loaded_killed", check=False), "was killed after the load")
-    return "3 failures"
+    fails(project.kvctl("volume restore loaded_unread", check=False), "has left the volume empty")
+    return "4 failures"
 
 
 @check("backup-schedule", "backups follow their schedule, expire, and appear in the metrics")

@@ -23,6 +23,16 @@ bool IsBackupDue(const model::CoveredVolume& volume, model::Millis now) {
          now >= volume.rule->schedule->NextAfter(last.time);
 }
 
+// The switch of a move voids a running backup. But a move may copy, or wait for a job, for days.
+bool WaitsForMove(const model::ClusterView& view, const std::string& volume, model::Millis now) {
+  constexpr model::Millis kMaxWaitForCopy = 1'800'000;
+  const auto id = FindMoveOf(view, volume);
+  if (!id) return false;
+  const model::Move& move = *view.records().Find<model::Move>({*id});
+  return move.kind != model::Move::Kind::kCopy || move.phase != model::Move::Phase::kCopying ||
+         now < move.since + kMaxWaitForCopy;
+}
+
 // Returns the name of the request, if a user waits for the backup in progress.
 std::optional<std::string> RunningBackupOf(const model::ClusterView& view,
                                            const model::AppId& app) {
@@ -70,7 +80,7 @@ std::optional<Request> DueRequest(const model::ClusterView& view, const model::A
   Request backup;
   Request drill{.kind = Request::Kind::kDrill};
   for (const auto& [name, volume] : coverage.volumes) {
-    if (FindMoveOf(view, name)) return std::nullopt;
+    if (WaitsForMove(view, name, now)) return std::nullopt;
     if (IsBackupDue(volume, now)) backup.volumes.insert(name);
     if (!coverage.drill || !volume.newest || !CanDrill(volume)) continue;
     const auto due = coverage.drill->NextAfter(volume.drill ? volume.drill->time : 0);

@@ -40,6 +40,18 @@ TEST_F(ShopTest, ANewVolumeWaitsForItsFirstScheduledTime) {
               ElementsAre(HasSubstr("shop_rows is more than an hour late")));
 }
 
+TEST_F(ShopTest, AScheduledBackupWaitsOnlyForAShortMove) {
+  Deploy(With("{target: t}"));
+  model::Move move{.from = "h1", .to = "h2", .volumes = {{"shop_rows", {RecordOf("shop")}}}};
+  move.since = 3 * kHour;
+  Put(model::KeyFor<model::Move>({"m"}), ToJson(move));
+  EXPECT_FALSE(DueRequest(view_, shop_, 3 * kHour));
+  EXPECT_TRUE(DueRequest(view_, shop_, 4 * kHour));
+  move.phase = model::Move::Phase::kStopping;
+  Put(model::KeyFor<model::Move>({"m"}), ToJson(move));
+  EXPECT_FALSE(DueRequest(view_, shop_, 4 * kHour));
+}
+
 TEST_F(ShopTest, AFailedBackupIsAProblemOnlyWhileItsVolumeGetsBackups) {
   Deploy(With("{target: t}"));
   Store({.scope = "shop"},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/await.h"
@@ -11,8 +12,10 @@
 #include "cluster/control/containers/tasks.h"
 #include "cluster/control/volumes/moves.h"
 #include "cluster/control/volumes/trash_seam.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/keys.h"
 #include "cluster/model/mirror.h"
+#include "cluster/schedule/eligible.h"
 
 namespace keelson::control {
 namespace {
@@ -58,6 +61,62 @@ Future<Done> ReplaceRecord(const Context& context, std::string name, model::Volu
   if (committed.succeeded) co_return Done();
   co_return Refused(
       absl::AbortedError(absl::StrCat("the record of ", name, " has changed; try again")));
+}
+
+absl::Status CheckHasCopy(const model::ClusterView& view, const std::string& name,
+                          model::DataKind kind, const std::string& host) {
+  if (model::IsIncoming(view, name, host)) {
+    return Refused(absl::FailedPreconditionError(
+        absl::StrCat("the copy of ", name, " on ", host, " is the incomplete one of a move")));
+  }
+  const auto target = view.hosts().find(host);
+  // AwaitHostPath checks a path afterwards.
+  if (target != view.hosts().end() && target->second.info &&
+      (kind == model::DataKind::kHostPath || target->second.info->HasVolume(name)))
+    return absl::OkStatus();
+  return Refused(absl::NotFoundError(absl::StrCat(host, " has not reported a copy of ", name,
+                                                  "; hosts list their volumes every 10 seconds")));
+}
+
+// A container on the valid copy stops once that is outdated, even if it gets no successor.
+absl::Status CheckUsersCanFollow(const model::ClusterView& view, const std::string& name,
+                                 const std::string& from, const std::string& to) {
+  if (from == to || !view.IsLive(from)) return absl::OkStatus();
+  const auto is_named = [&name](const model::DataMount& one) { return one.name == name; };
+  for (const auto* const entry : view.TasksOn(from)) {
+    const model::Task& task = entry->second;
+    if (!task.allocation || task.allocation->stopped || !task.status || !task.status->running ||
+        absl::c_none_of(AllDataOf(view, *task.allocation), is_named))
+      continue;
+    // The user may have changed the constraints already.
+    const ServiceId& service = task.allocation->slot.service;
+    const model::Release* const release = DesiredRelease(view, service.app);
+    if (release == nullptr || !release->application.services.contains(service.name)) continue;
+    const std::string cause = schedule::IneligibleBecause(
+        to, view.hosts().at(to),
+        schedule::ServiceOf(service.name, release->application.services.at(service.name)));
+    if (cause.empty()) continue;
+    return Refused(absl::FailedPreconditionError(
+        absl::StrCat(service.ToString(), " would stop, because it cannot run on ", to, ", which ",
+                     cause, "; change that first, or stop the service with `kvctl stop`")));
+  }
+  return absl::OkStatus();
+}
+
+// A host looks for a path only once a record names it, and lists its volumes every 10 seconds.
+Future<Done> AwaitHostPath(const Context& context, std::string name, model::Volume record,
+                           std::string former_host) {
+  std::string message = absl::StrCat(record.host, " does not report ", record.path,
+                                     ", so the services of ", name, " wait; copy the files there");
+  if (former_host != record.host)
+    absl::StrAppend(&message, ", or go back with `kvctl volume use ", name, " ", former_host, "`");
+  const auto found = [&](const model::ClusterView& view) -> absl::StatusOr<GoalState> {
+    if (!model::IsMissing(view, name, record)) return Reached();
+    return UnderWay{.timeout = absl::Seconds(25), .error = absl::NotFoundError(message)};
+  };
+  ClusterWatch watch(context);
+  KEELSON_AWAIT_RESULT(waited, watch.WaitFor(found, {.needs_scheduler = false}));
+  co_return waited;
 }
 
 Future<Done> PurgeOnHost(const Context& context, VolumeCopy copy) {
@@ -160,19 +219,8 @@ Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string
                                                        "; `kvctl volume ls` lists the volumes")));
   }
   if (absl::Status status = CheckNotMoving(view, name); !status.ok()) co_return status;
-  if (model::IsIncoming(view, name, host)) {
-    co_return Refused(absl::FailedPreconditionError(
-        absl::StrCat("the copy of ", name, " on ", host, " is the incomplete one of a move")));
-  }
-  const auto target = view.hosts().find(host);
-  const bool is_host = target != view.hosts().end() && target->second.info;
-  // A host looks for a path only once a record names it.
-  if (!is_host || (record->second.kind != model::DataKind::kHostPath &&
-                   !target->second.info->HasVolume(name))) {
-    co_return Refused(
-        absl::NotFoundError(absl::StrCat(host, " has not reported a copy of ", name,
-                                         "; hosts list their volumes every 10 seconds")));
-  }
+  if (absl::Status status = CheckHasCopy(view, name, record->second.kind, host); !status.ok())
+    co_return status;
   model::Volume next = record->second;
   if (next.host == host && !next.removed && !model::IsMissing(view, name, next)) co_return Done();
   next.host = host;
@@ -185,8 +233,13 @@ Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string
     co_return Refused(absl::FailedPreconditionError(absl::StrCat(
         "that copy of ", name, " has moved to ", FindMirror(view, *next.mirror)->primary)));
   }
-  KEELSON_AWAIT_RESULT(replaced, ReplaceRecord(context, name, record->second, next));
-  co_return replaced;
+  const std::string& former = record->second.host;
+  if (absl::Status status = CheckUsersCanFollow(view, name, former, host); !status.ok())
+    co_return status;
+  KEELSON_AWAIT_OK(ReplaceRecord(context, name, record->second, next));
+  if (next.kind == model::DataKind::kHostPath && view.IsLive(host))
+    KEELSON_AWAIT_OK(AwaitHostPath(context, name, next, former));
+  co_return Done();
 }
 
 Future<RemoveVolumesResult> RemoveVolumes(const Context& context, std::vector<std::string> names,

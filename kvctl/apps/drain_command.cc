@@ -81,8 +81,9 @@ Command NodeDrainCommand() {
       .summary = "Move a host's containers and volumes to other hosts",
       .details =
           R"(A container without data stops once its replacement is ready. Volumes move as with `kvctl volume
-move`, so their services pause briefly. Host paths stay, with their containers. With --wait, the
-command exits with 1 if a container stays or a move fails. Run it again to repeat such a move.
+move`: their services stop while the last changes are copied, which takes longer for large files.
+Host paths stay, with their containers. With --wait, the command exits with 1 if a container stays
+or a move fails. Run it again to repeat such a move.
 )",
       .examples = "  kvctl node drain h1 --wait\n",
       .flags = {{.name = "wait", .help = "wait until the host is empty", .fallback = "false"},

@@ -92,7 +92,7 @@ std::vector<Command> RebalanceCommands() {
            .examples = "  kvctl rebalance --dry-run\n  kvctl rebalance --most 3\n",
            .flags = {{.name = "dry-run", .help = "only show the moves", .fallback = "false"},
                      {.name = "with-data",
-                      .help = "also move volumes; their services pause briefly",
+                      .help = "also move volumes; their services stop for the last changes",
                       .fallback = "false"},
                      BandwidthFlag(),
                      {.name = "most",

@@ -1,9 +1,12 @@
 #include "cluster/drivers/drbd/handler.h"
 
+#include <linux/fs.h>
+
 #include <cstdlib>
 #include <filesystem>
 
 #include "base/atomic_file.h"
+#include "cluster/drivers/drbd/file_system.h"
 #include "cluster/drivers/drbd/image.h"
 #include "cluster/drivers/drbd/system.h"
 #include "gtest/gtest.h"
@@ -62,6 +65,15 @@ TEST(DrbdImage, AFileSystemWithoutSynchronousFilesIsNamed) {
   ASSERT_NE(::mkdtemp(in_memory.data()), nullptr);
   EXPECT_TRUE(absl::IsFailedPrecondition(CheckSynchronousFiles(in_memory)));
   EXPECT_EQ(::rmdir(in_memory.c_str()), 0);
+}
+
+TEST_F(DrbdHandler, AnImmutableMountPointIsRemoved) {
+  const mirror::Device device{.mount_point = directory_ + "/mirrored"};
+  std::filesystem::create_directory(device.mount_point);
+  if (!ChangeFileFlag(device.mount_point, FS_IMMUTABLE_FL, FlagChange::kSet).ok())
+    GTEST_SKIP() << "this needs root, and a file system with chattr +i";
+  EXPECT_EQ(RemoveMountPoint(device), absl::OkStatus());
+  EXPECT_FALSE(std::filesystem::exists(device.mount_point));
 }
 
 TEST_F(DrbdHandler, AFailureNeverLooksLikeAFencedPeer) {

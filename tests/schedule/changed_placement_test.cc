@@ -47,6 +47,76 @@ TEST_F(ChangedPlacementTest, ANewLimitForEachHostSpreadsTheReplicas) {
   EXPECT_THAT(cluster_.HostsOf("web"), UnorderedElementsAre("h1", "h2", "h3"));
 }
 
+class InPlaceTest : public ChangedPlacementTest {
+ protected:
+  static std::string Version(const std::string& name, int version, const std::string& deploy,
+                             const std::string& mounts = "") {
+    return Service(name, mounts,
+                   absl::StrCat(R"(,"hostname":"v)", version, R"(","deploy":{)", deploy, "}"));
+  }
+  static std::string ReservingOnH1(double cpus) {
+    return absl::StrCat(R"("placement":{"constraints":["node.hostname == h1"]},)",
+                        R"("resources":{"reservations":{"cpus":)", cpus, "}}");
+  }
+
+  // Settles step by step, and returns the fewest ready containers that the service had.
+  int FewestReadyDuring(const std::string& services, const std::string& service) {
+    cluster_.Up("shop", "{" + services + "}");
+    int fewest = 99;
+    for (int round = 0; round < 40; ++round) {
+      cluster_.Step();
+      int ready = 0;
+      for (const auto& [id, task] : cluster_.view().tasks()) {
+        ready += task.allocation && task.allocation->service() == service && task.status &&
+                 task.status->ready();
+      }
+      fewest = std::min(fewest, ready);
+      cluster_.Obey();
+    }
+    return fewest;
+  }
+
+  static constexpr char kOnePerHost[] = R"("replicas":3,"placement":{"max_replicas_per_node":1})";
+};
+
+TEST_F(InPlaceTest, ReplicasThatFillAllHostsAreReplacedOneByOne) {
+  Up(Version("web", 1, kOnePerHost));
+  EXPECT_EQ(FewestReadyDuring(Version("web", 2, kOnePerHost), "web"), 2);
+  EXPECT_EQ(step(), Step::kReady);
+}
+
+TEST_F(InPlaceTest, ADatabaseThatReservesMostOfItsHostIsUpdated) {
+  Up(Version("db", 1, ReservingOnH1(1.5), kRows), R"({"rows":{}})");
+  Up(Version("db", 2, ReservingOnH1(1.5), kRows), R"({"rows":{}})");
+  EXPECT_EQ(step(), Step::kReady);
+}
+
+TEST_F(InPlaceTest, TheOldContainerStaysIfTheNewOneWouldNotFitEither) {
+  const std::string other = Version("other", 1, ReservingOnH1(0.5)) + ",";
+  Up(other + Version("web", 1, ReservingOnH1(1)));
+  EXPECT_EQ(FewestReadyDuring(other + Version("web", 2, ReservingOnH1(2)), "web"), 1);
+}
+
+TEST_F(InPlaceTest, ServicesTakeTurnsIfOneOverlapFits) {
+  const std::string deploy = ReservingOnH1(0.6);
+  Up(Version("a", 1, deploy) + "," + Version("b", 1, deploy));
+  EXPECT_EQ(FewestReadyDuring(Version("a", 2, deploy) + "," + Version("b", 2, deploy), "b"), 1);
+  EXPECT_EQ(step(), Step::kReady);
+}
+
+TEST_F(InPlaceTest, StartFirstFailsInsteadOfStoppingAReplica) {
+  const std::string deploy =
+      absl::StrCat(kOnePerHost, R"(,"update_config":{"order":"start-first"})");
+  Up(Version("web", 1, deploy));
+  const auto before = cluster_.IdsOf("web");
+  Up(Version("web", 2, deploy));
+  cluster_.Pass(15000);
+  cluster_.Settle();
+  EXPECT_EQ(step(), Step::kRolledBack);
+  EXPECT_THAT(cluster_.StatusOf("shop").message, HasSubstr("`order: start-first`"));
+  EXPECT_EQ(cluster_.IdsOf("web"), before);
+}
+
 TEST_F(ChangedPlacementTest, AnApplicationWithAFixedAddressMovesAsAWhole) {
   const std::string fixed = Service("dns", "", R"(,"networks":{"n":{"ipv4_address":"10.9.0.2"}})");
   Up(fixed + "," + Service("web", "", On("h1")));

@@ -35,6 +35,7 @@ keelson_library(keelson_control
     data/data_checks.cc
     data/data_delivery.cc
     data/data_preview.cc
+    data/left_volumes.cc
     data/nested_volumes.cc
     data/project_data.cc
     data/undelivered_edits.cc
@@ -86,6 +87,7 @@ keelson_library(keelson_control
     waits/cluster_watch.cc
     waits/container_waits.cc
     waits/failure_output.cc
+    waits/placement_wait.cc
     waits/reachability.cc
     waits/rollout_wait.cc
     waits/service_wait.cc

@@ -151,6 +151,59 @@ TEST_F(VolumeChoiceTest, ARenamedDirectoryIsNoticedAfterDown) {
   Store({{"db", "./rows:/x, ./tables:/y"}});
 }
 
+class LeftVolumeTest : public ProjectDataTest {
+ protected:
+  void RecordAs(model::DataKind kind, const std::string& name, const std::string& path = "") {
+    const model::Volume record{"h1", {{shop_, "db"}, 1}, kind, path, 1};
+    Value(client_.kv().PutAsync(model::VolumeKey(name), model::ToJson(record)));
+  }
+  void DeployWithImageVolume(const std::string& mounts) {
+    Value(Deploy(context_, {.package = With(mounts)}));
+    RecordAs(model::DataKind::kAnonymousVolume, "shop_db_1_x", "/x");
+  }
+  compose::Package With(const std::string& mounts) {
+    const ProjectFiles files = {{"compose.yaml",
+                                 "volumes: {rows: {}, other: {}}\n"
+                                 "services: {db: {image: 'good:1', scale: 0, volumes: [" +
+                                     mounts + "]}}"}};
+    compose::MemoryFiles disk = compose::ShopFiles(files);
+    return compose::Pack(compose::LoadShop(files, {}), disk).value();
+  }
+  std::string ResultOf(const std::string& mounts, std::vector<std::string> fresh = {}) {
+    const auto result = Await(Deploy(context_, {.package = With(mounts), .new_volumes = fresh}));
+    return result.status().ToString();
+  }
+};
+
+TEST_F(LeftVolumeTest, AnEmptyVolumeHidesThatOfAnImageOnlyOnRequest) {
+  DeployWithImageVolume("");
+  EXPECT_THAT(ResultOf("rows:/x"), HasSubstr("--new-volume shop_rows"));
+  EXPECT_THAT(ResultOf("./absent:/x"), HasSubstr("anonymous volume shop_db_1_x"));
+  EXPECT_EQ(ResultOf("rows:/x", {"shop_rows"}), "OK");
+  EXPECT_EQ(ResultOf("rows:/x, other:/y"), "OK");
+}
+
+TEST_F(LeftVolumeTest, AVolumeThatChangesItsTargetIsRefusedToo) {
+  DeployWithImageVolume("rows:/x/data");
+  RecordAs(model::DataKind::kNamedVolume, "shop_rows");
+  EXPECT_THAT(ResultOf("rows:/x"), HasSubstr("anonymous volume shop_db_1_x"));
+}
+
+TEST_F(LeftVolumeTest, APreparedVolumeTakesThePlaceWithANotice) {
+  DeployWithImageVolume("/x");
+  RecordAs(model::DataKind::kNamedVolume, "shop_rows");
+  EXPECT_EQ(ResultOf("rows:/x"), "OK");
+  EXPECT_THAT(NoticesOf(DataNotice::Kind::kUnmounted), ElementsAre("db:/x shop_db_1_x"));
+}
+
+TEST_F(LeftVolumeTest, ARenamedVolumeIsNamed) {
+  EXPECT_EQ(ResultOf("rows:/x"), "OK");
+  RecordAs(model::DataKind::kNamedVolume, "shop_rows");
+  EXPECT_EQ(ResultOf("rows:/y"), "OK");
+  EXPECT_EQ(ResultOf("other:/y"), "OK");
+  EXPECT_THAT(NoticesOf(DataNotice::Kind::kUnmounted), ElementsAre("db:/y shop_rows"));
+}
+
 class RenamedProjectTest : public ProjectDataTest {
  protected:
   void LeaveData(const std::string& app) {

@@ -10,6 +10,7 @@
 #include "cluster/control/access/sharing.h"
 #include "cluster/control/apps/service_changes.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/data/left_volumes.h"
 #include "cluster/control/data/data_delivery.h"
 #include "cluster/control/deploy/compose_rules.h"
 #include "cluster/control/deploy/forecast.h"
@@ -109,6 +110,7 @@ absl::Status SelectAndCheck(const Context& context, ResolvedDeployment* resolved
   KEELSON_TRY(CheckComposeRules(spec, resolved->selected, resolved->current.get()));
   KEELSON_TRY(ResolveRoutes(resolved->view, &spec));
   KEELSON_TRY(CheckNewVolumes(resolved->view, request));
+  KEELSON_TRY(CheckLeftVolumes(context, *resolved));
   return CheckRelease(resolved->view, spec, request.scale);
 }
 

@@ -1,0 +1,24 @@
+// Ends the wait for a rollout that lacks a host. The scheduler keeps such a rollout open, because
+// the user may be about to add or label a host, or to free some capacity.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "cluster/control/apps/lifecycle.h"
+#include "cluster/model/cluster_view.h"
+
+namespace keelson::control {
+
+class PlacementWait {
+ public:
+  // Returns why the wait should fail: at once if no host suits a service, and otherwise after a
+  // minute in which a slot fits nowhere and nothing is under way that could change that.
+  std::optional<std::string> Check(const model::ClusterView& view, const Rollout& rollout,
+                                   model::Millis now);
+
+ private:
+  std::optional<model::Millis> stalled_since_;
+};
+
+}  // namespace keelson::control

@@ -307,10 +307,10 @@ std::vector<Command> UpCommands() {
        .arguments = "[SERVICE...]",
        .summary = "Deploy a compose project on the hosts of the cluster",
        .details =
-           R"(Uses the compose file of this directory unchanged. Services are placed on the hosts with the most
-free capacity, reach each other by name, and are replaced when a host is lost. Files beside the
-compose file are copied to the hosts. Naming services limits the change to them and their
-dependencies.
+           R"(Uses the compose file of this directory unchanged. Replicas are spread over the least busy hosts,
+reach each other by name, and are replaced when a host is lost; `kvctl why` explains a placement.
+Files beside the compose file are copied to the hosts. Naming services limits the change to them and
+their dependencies.
 
 Waits until all services are ready, and exits with 0. If a changed service fails, the application is
 rolled back and the exit code is 1; a service with data stays on a new image that has become ready.

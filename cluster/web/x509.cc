@@ -155,6 +155,25 @@ bool IsStrongEnough(const std::vector<CertificatePtr>& chain) {
   return strong;
 }
 
+bool HasCurveOfTls(EVP_PKEY* key) {
+  std::array<char, 64> name{};
+  EVP_PKEY_get_group_name(key, name.data(), name.size(), nullptr);
+  const int curve = OBJ_sn2nid(name.data());
+  return curve == NID_X9_62_prime256v1 || curve == NID_secp384r1 || curve == NID_secp521r1;
+}
+
+std::optional<std::string> FaultForClients(X509* certificate, EVP_PKEY* key, bool lacks_issuer) {
+  if ((X509_get_extended_key_usage(certificate) & XKU_SSL_SERVER) == 0)
+    return "the certificate is not for servers: its extended key usage lacks serverAuth";
+  if (EVP_PKEY_is_a(key, "EC") == 1 && !HasCurveOfTls(key))
+    return "clients do not support the key's curve; use P-256, P-384 or RSA";
+  // Only public CAs log their certificates, and their roots sign no server's certificate.
+  if (lacks_issuer && X509_get_ext_by_NID(certificate, NID_ct_precert_scts, -1) >= 0)
+    return "the CA's intermediate certificate is missing; use the full chain, such as "
+           "fullchain.pem";
+  return std::nullopt;
+}
+
 }  // namespace
 
 Key::Key(EVP_PKEY* key) : key_(key, EVP_PKEY_free) {
@@ -260,6 +279,8 @@ absl::StatusOr<Bundle> ReadBundle(const std::string& pem) {
     return absl::InvalidArgumentError(
         "a certificate uses SHA-1, or RSA with fewer than 2,048 bits");
   Bundle bundle = FactsOf(chain[0].get());
+  bundle.lacks_issuer = chain.size() == 1 && X509_self_signed(chain[0].get(), 0) != 1;
+  bundle.fault = FaultForClients(chain[0].get(), key.get(), bundle.lacks_issuer);
   for (const CertificatePtr& one : chain) bundle.pem += PemOf(one.get());
   bundle.pem += PemOf(key.get());
   if (bundle.pem.size() > kMaxBytes)

@@ -49,6 +49,9 @@ struct Bundle {
   absl::Time expires = {};
   // The name under which its CA knows it (RFC 9773, 4.1). Absent if it does not name the CA's key.
   std::optional<std::string> renewal_id = {};
+  // Why clients refuse it. A stored bundle may have such a fault, and is served nevertheless.
+  std::optional<std::string> fault = {};
+  bool lacks_issuer = false;  // The chain is one certificate, which another one has signed.
 };
 // The certificates and the key may stand in any order.
 absl::StatusOr<Bundle> ReadBundle(const std::string& pem);

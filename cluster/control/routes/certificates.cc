@@ -56,6 +56,7 @@ std::vector<std::string> CertificatesOfOtherCas(const model::ClusterView& view,
 Future<std::vector<std::string>> AddCertificate(const Context& context, std::string pem) {
   const auto bundle = web::ReadBundle(pem);
   if (!bundle.ok()) co_return Refused(bundle.status());
+  if (bundle->fault) co_return Refused(absl::InvalidArgumentError(*bundle->fault));
   model::Certificate record{.source = model::Certificate::Source::kUser,
                             .issuer = bundle->issuer,
                             .begins = absl::ToUnixMillis(bundle->begins),

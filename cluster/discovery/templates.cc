@@ -148,6 +148,8 @@ class Templates::Renderer {
       const absl::StatusOr<std::string>& content = contents[index];
       if (content.ok() && IsDue(file, *content, container.has_value()) &&
           (container || MayWriteUnchecked(file, *content))) {
+        if (!container && !file.spec->check.empty() && !Exists(file))
+          parts_.host.containers().SetAwaitsCheck(allocation_.id, true);
         KEELSON_AWAIT_RESULT(written, Write(file, *content, container));
         file.result = written.status();
         file.is_checked = container && written.ok();
@@ -180,6 +182,8 @@ class Templates::Renderer {
       const bool has_sources = HasSources();
       const int64_t revision = has_sources && container ? revision_ : 0;
       if (has_sources && std::exchange(outdated_, false)) KEELSON_AWAIT(UpdateFiles(container));
+      // Without its sources, the file cannot be checked, and the container must not wait for ever.
+      if (container) parts_.host.containers().SetAwaitsCheck(allocation_.id, false);
       const int64_t applied = DelaysDrains() ? revision : kEveryRevision;
       if (std::exchange(applied_, applied) != applied) owner_.UpdateApplied();
     }

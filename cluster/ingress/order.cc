@@ -103,6 +103,8 @@ web::Acme::DnsChallenge DnsChallengeAt(const std::string& name, const client::Kv
 absl::Status BeginOrder(const client::Kv& kv, web::Acme& acme, Attempt& attempt) {
   Certificate& record = attempt.record;
   KEELSON_TRY(targets::SealValue(kv, web::Key::Generate().Pem(), &record.for_managers.emplace()));
+  // The cause that has prevented the first order is gone.
+  if (record.orders == 0 && !record.for_hosts) record.error.reset();
   record.retry_at = attempt.now() + PauseAfterOrder(++record.orders);
   KEELSON_TRY(attempt.save(record));
   KEELSON_TRY_VALUE(order, acme.Order(attempt.name, RenewalIdOf(kv, attempt)));

@@ -105,7 +105,12 @@ ExitCode FollowDeployment(Session& session, const control::Rollout& rollout) {
     print("The release stays in place, but its volumes are not as requested.");
     return invocation.Report(result.copies);
   }
-  if (PrintRoutes(result.routes, invocation.err())) return kOk;
+  const bool routes_serve = PrintRoutes(result.routes, invocation.err());
+  if (!result.configs.ok()) {
+    print("The release stays in place, but a template fails.");
+    return invocation.Report(result.configs);
+  }
+  if (routes_serve) return kOk;
   invocation.err() << "The containers of " << rollout.app.str()
                    << " run, but not all routes serve. The release stays in "
                    << "place, and the cluster keeps trying; `kvctl ingress ls` shows the state.\n";

@@ -150,6 +150,12 @@ void Containers::SetWarning(const Id& id, const std::optional<std::string>& warn
   if (std::exchange(tasks_.FindOrAdd(id).observed.warning, warning) != warning) tasks_.Report(id);
 }
 
+void Containers::SetAwaitsCheck(const Id& id, bool awaits) {
+  Task* const task = tasks_.Find(id);
+  if (task != nullptr && std::exchange(task->observed.awaits_check, awaits) != awaits)
+    tasks_.Report(id);
+}
+
 void Containers::SetUsage(const std::map<Id, Usage>& usage) {
   for (const auto& [id, measured] : usage) {
     Task* const task = tasks_.Find(id);

@@ -88,6 +88,8 @@ class Containers {
 
   // Adds a problem that does not stop the container to its status, or removes it.
   void SetWarning(const Id& id, const std::optional<std::string>& warning);
+  // The container is not ready while it awaits the first check of a template.
+  void SetAwaitsCheck(const Id& id, bool awaits);
 
   // For containers that Keelson did not start. REQUIRES: SetSubnet has been called.
   absl::StatusOr<std::string> ReserveAddress() {

@@ -94,6 +94,8 @@ void DescribeRunning(const Container& container, const Observed& observed,
     status.message = *observed.activity;
   } else if (observed.draining) {
     status.health = Health::kNotReady;
+  } else if (observed.awaits_check) {
+    status.message = "waiting for the check of its configs";
   } else if (container.health == Container::Health::kHealthy || observed.probe_passed) {
     status.health = Health::kReady;
   } else {

@@ -56,6 +56,7 @@ struct Observed {
   bool interrupted = false;   // its last exit was not its own doing, so it is to be started again
   bool draining = false;      // it must get no new requests
   bool held = false;          // a backup keeps it stopped
+  bool awaits_check = false;  // the first file of a template has not been checked yet
   bool out_of_attempts = false;    // the agent restarts it, and has done so `max_attempts` times
   bool awaits_restart = false;     // the same, and the delay after its exit has not passed
   bool removed_as_failed = false;  // it had failed when its allocation was deleted

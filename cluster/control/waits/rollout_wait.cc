@@ -138,6 +138,17 @@ std::optional<RolloutResult::Outcome> OutcomeOfRollout(const model::ClusterView&
   return std::nullopt;
 }
 
+// The cluster tests a name without a certificate every 30 s. A result from before `since` may name
+// a cause that the user has removed meanwhile.
+bool AwaitsNextTest(const model::ClusterView& view, const model::Route& route,
+                    model::Millis since) {
+  constexpr model::Millis kTestInterval = 30'000;
+  const auto* const certificate =
+      view.records().Find<model::Certificate>({CertificateNameFor(view, route.spec.host)});
+  return route.spec.uses_tls() && certificate != nullptr && !certificate->for_hosts &&
+         certificate->error && certificate->retry_at < since + kTestInterval;
+}
+
 // The steps of the wait for a deployment, which share one watch.
 class DeploymentWait {
  public:
@@ -190,7 +201,8 @@ class DeploymentWait {
       std::vector<std::string> pending;
       for (const model::RouteState& state : states) {
         if (!state.problem || state.problem->kind == Kind::kWarning) continue;
-        if (state.problem->kind == Kind::kPending || !settled)
+        if (state.problem->kind == Kind::kPending || !settled ||
+            AwaitsNextTest(view, state.route, began_at_))
           pending.push_back(state.url() + ": " + state.problem->message);
       }
       if (pending.empty()) return ReachedIf(states.empty() || settled || !HasLateProbes(view));
@@ -202,6 +214,21 @@ class DeploymentWait {
     KEELSON_AWAIT_RESULT(waited, watch_.WaitFor(served));
     if (!waited.ok() && !absl::IsDeadlineExceeded(waited.status())) co_return waited.status();
     co_return std::move(states);
+  }
+
+  // A container is ready only after the first check of its configs, so their result is known.
+  absl::Status CheckConfigs() const {
+    const model::ClusterView& view = watch_.view();
+    for (const auto* const entry : view.TasksOf(rollout_.app)) {
+      const model::Task& task = entry->second;
+      if (!task.allocation || task.allocation->stopped || !task.status || !task.status->warning ||
+          !task.status->running || !view.IsLive(entry->first.host))
+        continue;
+      const std::string service = task.allocation->service();
+      if (rollout_.services.empty() || rollout_.services.contains(service))
+        return absl::AbortedError(service + ": " + *task.status->warning);
+    }
+    return absl::OkStatus();
   }
 
  private:
@@ -240,6 +267,7 @@ class DeploymentWait {
 
   const Context& context_;
   const Rollout rollout_;
+  const model::Millis began_at_ = context_.now();
   ClusterWatch watch_;
   TaskReporter reporter_;
   FailureOutput output_;
@@ -265,7 +293,7 @@ absl::Status DeploymentResult::Verdict() const {
     if (route.problem && route.problem->kind != model::RouteProblem::Kind::kWarning)
       return absl::AbortedError(route.url() + ": " + route.problem->message);
   }
-  return copies;
+  return copies.ok() ? configs : copies;
 }
 
 Future<DeploymentResult> WaitForDeployment(const Context& context, Rollout rollout,
@@ -293,6 +321,7 @@ Future<DeploymentResult> WaitForDeployment(const Context& context, Rollout rollo
 
   KEELSON_AWAIT_VALUE(routes, wait.AwaitRoutes(on_step));
   result.routes = std::move(routes);
+  result.configs = wait.CheckConfigs();
   co_return result;
 }
 

@@ -32,6 +32,7 @@ struct DeploymentResult {
   absl::Status copies = {};
   std::vector<std::string> notices = {};  // Of the copies.
   std::vector<model::RouteState> routes = {};
+  absl::Status configs = {};  // Of the templates.
 
   // OK if all parts have succeeded, or else the first failure.
   absl::Status Verdict() const;

@@ -144,6 +144,7 @@ def rollouts_wait_for_templates(lab: Lab, _: int) -> str:
 def first_file_is_checked(lab: Lab, _: int) -> str:
     project = Project(lab, "unchecked", "  app: {<<: *base, configs: [{source: file, target: /file}]}\n"
                                         "configs: {file: {content: bad, x-template: {check: 'grep good {}'}}}\n")
-    project.up()
-    wait_until("the failed check is reported", lambda: "its check failed" in project.the("app")["status"], 30)
+    up = project.up(check=False)
+    require(up.returncode == 1 and "its check failed" in up.stderr, f"`up` exits with {up.returncode}: {up.stderr}")
+    require("its check failed" in project.the("app")["status"], "`ps` does not report the failed check")
     return ""

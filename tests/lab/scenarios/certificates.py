@@ -56,7 +56,8 @@ def a_wrong_record_costs_no_order(lab: Lab, ca: Pebble) -> None:
         require(f"points to {lab.user.address}, where another server" in done.stdout + done.stderr, str(done))
     require(up.returncode == 1 and ca.orders() == 0, f"`up` exits with {up.returncode} after {ca.orders()} orders")
     ca.point("moved.example.com", *(host.address for host in lab.hosts))
-    wait_until("the corrected name gets its certificate", lambda: valid_names(lab), 90, 1)
+    moved.up()
+    require(valid_names(lab), "`up` has not waited for the certificate of the corrected name")
 
 
 @scenario("acme-renewal", "certificates of 45 s are renewed before they expire, and a refused order is not repeated at once")

@@ -99,6 +99,10 @@ TEST(ProxyLayoutTest, OnlyRulesAndTheLastSpareBackendNeedAReload) {
   EXPECT_NE(frame_with({"c.example", "", 80}), with_rule);
 }
 
+TEST(ProxyLayoutTest, AGrpcServerGetsItsWebSocketsByHttp1) {
+  EXPECT_THAT(haproxy::Server({"10.1.0.2", 80, true}).Settings(), HasSubstr("proto h2 ws h1"));
+}
+
 TEST(BundleTest, ACertificateNeedsItsOwnKey) {
   const web::Key key = web::Key::Generate();
   const std::string authority = key.MakeAuthority({"test"}, absl::UnixEpoch());

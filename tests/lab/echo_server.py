@@ -31,8 +31,12 @@ class Echo(BaseHTTPRequestHandler):
         if os.environ.get("STATUS") == "hang":
             threading.Event().wait()
         body = json.dumps({"name": os.environ.get("NAME"), "path": self.path, "bytes": len(received),
+                           "has_usual_names": "User-Agent" in list(self.headers),
                            **{name.lower(): ",".join(self.headers.get_all(name, [])) for name in self.headers}})
-        self.send_response(int(os.environ.get("STATUS", "200")))
+        status, _, grpc_status = os.environ.get("STATUS", "200").partition("/")
+        self.send_response(int(status))
+        if grpc_status:
+            self.send_header("grpc-status", grpc_status)
         self.send_header("Content-Length", str(len(body)))
         for number in range(int(self.headers["X-Cookies"] or 0)):
             self.send_header("Set-Cookie", f"c{number}={'x' * 100}")

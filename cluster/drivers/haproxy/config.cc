@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
@@ -28,12 +29,13 @@ constexpr char kGlobal[] = R"(global
   ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
   tune.bufsize 40960
   tune.http.maxhdr 500
-.if version_before(3.1)
+@HEADER_NAMES@.if version_before(3.1)
   tune.h2.initial-window-size 1048576
 .endif
 defaults
   mode http
   balance roundrobin
+  option h1-case-adjust-bogus-server
   option redispatch 1
   option idle-close-on-response
   retries 3
@@ -54,6 +56,37 @@ backend redirect
 backend unknown
   http-request return status 404 content-type text/plain string "No route has this name and path.\n"
 )";
+
+// HAProxy writes header names in lower case, and some small servers know only the usual spelling.
+std::string HeaderNameRules() {
+  std::string text;
+  for (const char* const name : {"Accept",
+                                 "Accept-Encoding",
+                                 "Authorization",
+                                 "Connection",
+                                 "Content-Length",
+                                 "Content-Type",
+                                 "Cookie",
+                                 "Expect",
+                                 "Host",
+                                 "If-Modified-Since",
+                                 "If-None-Match",
+                                 "Origin",
+                                 "Range",
+                                 "Referer",
+                                 "Sec-WebSocket-Key",
+                                 "Sec-WebSocket-Protocol",
+                                 "Sec-WebSocket-Version",
+                                 "Transfer-Encoding",
+                                 "Upgrade",
+                                 "User-Agent",
+                                 "X-Forwarded-For",
+                                 "X-Forwarded-Host",
+                                 "X-Forwarded-Proto",
+                                 "X-Real-IP"})
+    absl::StrAppend(&text, "  h1-case-adjust ", absl::AsciiStrToLower(name), " ", name, "\n");
+  return text;
+}
 
 constexpr char kHttpMap[] = "http.map";
 
@@ -125,8 +158,9 @@ Map TrustedMap(const Desired& desired) {
 enum class Servers { kLeftOut, kListed };
 
 std::string Text(const Layout& layout, const Site& site, const std::string& id, Servers servers) {
-  std::string text = absl::StrReplaceAll(absl::StrCat(kGlobal, FrontendsText(layout.setting, site)),
-                                         {{"@ID@", id}, {"@DIR@", site.directory}});
+  std::string text = absl::StrReplaceAll(
+      absl::StrCat(kGlobal, FrontendsText(layout.setting, site)),
+      {{"@ID@", id}, {"@HEADER_NAMES@", HeaderNameRules()}, {"@DIR@", site.directory}});
   for (const auto& [name, backend] : layout.backends) {
     text += BackendHead(name, backend != nullptr ? *backend : Backend());
     if (backend == nullptr || servers == Servers::kLeftOut) continue;
@@ -143,7 +177,8 @@ std::string Server::name() const { return absl::StrCat(address, "_", port, http2
 
 std::string Server::Settings() const {
   // A server from `add server` lacks the defaults of the pool, and would reuse no connection.
-  return absl::StrCat(address, ":", port, " weight ", weight, http2 ? " proto h2" : "",
+  // Servers that offer WebSockets beside gRPC expect them by HTTP/1.1.
+  return absl::StrCat(address, ":", port, " weight ", weight, http2 ? " proto h2 ws h1" : "",
                       " pool-max-conn -1 pool-purge-delay 5s");
 }
 

@@ -102,6 +102,16 @@ constexpr char kForwarding[] = R"(  http-request del-header x-forwarded -m beg
   default_backend unknown
 )";
 
+// A failed gRPC call has the status 200, so HAProxy's own counters miss it. These are the codes that
+// stand for 5xx. HAProxy cannot read a code that follows the response's headers as a trailer.
+constexpr char kGrpcFailureTable[] =
+    "backend grpc_failures\n  stick-table type string len 96 size 100k expire 1h store conn_cnt\n";
+constexpr char kCountGrpcFailures[] =
+    R"(  acl grpc_failed res.hdr(grpc-status) -m str 2 4 12 13 14 15
+  http-response set-var-fmt(res.server) %[be_name]/%[srv_name] if grpc_failed
+  http-response track-sc0 var(res.server) table grpc_failures if grpc_failed { status 200 }
+)";
+
 std::string ConnectionRules(const model::ProxySetting& setting) {
   if (setting.trusted_proxies.empty()) return "";
   return absl::StrCat(kTrusted, setting.proxy_protocol
@@ -132,13 +142,14 @@ std::string Frontend(const std::string& scheme, const model::ProxySetting& setti
   if (site.ipv6) absl::StrAppend(&text, "  bind :::", port, " v6only", options);
   const std::string own = absl::StrReplaceAll(kOwnResponses, {{"@SCHEME@", scheme}});
   return absl::StrCat(text, ConnectionRules(setting), own, ClientRules(setting), kRouteKey,
-                      setting.access_log ? kAccessLog : "", kForwarding);
+                      setting.access_log ? kAccessLog : "", kCountGrpcFailures, kForwarding);
 }
 
 }  // namespace
 
 std::string FrontendsText(const model::ProxySetting& setting, const Site& site) {
-  return absl::StrCat(kRelay, Frontend("http", setting, site), Frontend("https", setting, site));
+  return absl::StrCat(kRelay, kGrpcFailureTable, Frontend("http", setting, site),
+                      Frontend("https", setting, site));
 }
 
 }  // namespace keelson::haproxy

@@ -55,6 +55,19 @@ ServerState StateIn(const Row& head, const Row& row) {
           .port = port};
 }
 
+// A line of the table is `ID: key=BACKEND/SERVER ... conn_cnt=NUMBER`; see frontend.cc.
+void AddGrpcFailures(const std::string& table, std::map<std::string, ServerStates>& backends) {
+  for (const Row& row : RowsOf(table, " ")) {
+    Map fields;
+    for (const std::string& field : row) fields.insert(absl::StrSplit(field, '='));
+    const std::pair<std::string, std::string> key = absl::StrSplit(fields["key"], '/');
+    int64_t count = 0;
+    if (backends.contains(key.first) && backends[key.first].contains(key.second) &&
+        absl::SimpleAtoi(fields["conn_cnt"], &count))
+      backends[key.first][key.second].errors += count;
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> Runtime::Ask(const std::string& command) const {
@@ -116,6 +129,8 @@ absl::StatusOr<std::map<std::string, ServerStates>> Runtime::ReadServers() const
     if (rows[i].size() > 1 && rows[i][1] != "BACKEND")
       servers[rows[i][1]] = StateIn(rows[0], rows[i]);
   }
+  KEELSON_TRY_VALUE(failures, Ask("show table grpc_failures"));
+  AddGrpcFailures(failures, backends);
   return backends;
 }
 

@@ -13,7 +13,7 @@ struct ServerState {
   bool enabled = false;
   int64_t weight = 0;
   int64_t requests = 0;
-  int64_t errors = 0;      // Responses with 5xx, failed connections and broken responses.
+  int64_t errors = 0;      // 5xx, failed gRPC calls and connections, and broken responses.
   int64_t unanswered = 0;  // Requests that a server has got, and has not responded to so far.
   int64_t open = 0;        // Requests that have not ended.
   std::string address = {};

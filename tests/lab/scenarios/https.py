@@ -44,7 +44,8 @@ def require_routing(lab: Lab) -> None:
     me = lab.user.address
     require_page(lab, "https://shop.test/a?b", {
         "name": "web", "path": "/a?b", "version": "2", "x-forwarded-for": me, "x-real-ip": me,
-        "x-forwarded-proto": "https", "x-forwarded-host": "shop.test"}, "-H", "X-Forwarded-For: 192.0.2.1")
+        "x-forwarded-proto": "https", "x-forwarded-host": "shop.test", "has_usual_names": True},
+        "-H", "X-Forwarded-For: 192.0.2.1")
     require_page(lab, "http://shop.test/a?b", {"status": 308, "location": "https://shop.test/a?b"})
     require_page(lab, "http://plain.test/", {"name": "web", "x-forwarded-proto": "http"})
     require_page(lab, "http://other.test/", {"status": 404})
@@ -72,6 +73,19 @@ def require_own_certificate_replaces_ours(lab: Lab) -> None:
     for words, ca in ((("add", "/root/own.key", "/root/own.crt"), "/root/own.crt"), (("rm", "shop.test"), TRUSTED)):
         lab.kvctl("cert", *words)
         wait_for_site(lab, "--cacert", ca)
+
+
+def require_useless_certificates_are_refused(lab: Lab) -> None:
+    self_signed(lab.user, "/root/ca", "DNS:ca.test")
+    logged = "1.3.6.1.4.1.11129.2.4.2=DER:04020000"  # as all certificates of public CAs are
+    for cause, curve, extension in (("not for servers", "P-256", "extendedKeyUsage=clientAuth"),
+                                    ("curve", "secp256k1", "extendedKeyUsage=serverAuth"),
+                                    ("intermediate certificate is missing", "P-256", logged)):
+        lab.user.sh(f"cd /root; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:{curve} -nodes -subj /CN=bad "
+                    f"-CA ca.crt -CAkey ca.key -addext subjectAltName=DNS:shop.test -addext {extension} "
+                    "-keyout bad.key -out bad.crt")
+        added = lab.kvctl("cert", "add", "/root/bad.crt", "/root/bad.key", check=False)
+        require(added.returncode == 2 and cause in added.stderr, str(added))
 
 
 def wait_for_site(lab: Lab, *flags: str) -> None:
@@ -103,6 +117,7 @@ def routes(programs: Path) -> str:
         lab.kvctl("ingress", "set", "--labels")
         labelled.up()
         require_page(lab, "https://rpc.test/", {"status": 204})
+        require_useless_certificates_are_refused(lab)
         require_own_certificate_replaces_ours(lab)
         require(proxies(lab) == before and all(one.startswith("haproxy") for one in before),
                 f"the proxies were {before}, and are {proxies(lab)}")
@@ -178,6 +193,9 @@ def canary(programs: Path) -> str:
         during = codes[codes.index("500"):codes.rindex("500")].split()
         share = during.count("500") / len(during)
         require(0.15 < share < 0.25, f"the canary got {share:.0%} of the requests")
+        shop.set(STATUS="200/13")
+        by_grpc = shop.up(check=False)
+        require(by_grpc.returncode == 1 and "requests to the canary failed" in by_grpc.stderr, by_grpc.stderr)
         lab.user.start("impatient", "curl", "--silent", "--rate", "30/s", "--max-time", "0.5", "--output", "/dev/null",
                        "--connect-to", f"::{lab['h2'].address}:", "http://shop.test/[1-99999]")
         shop.set(STATUS="hang")

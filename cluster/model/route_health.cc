@@ -114,6 +114,29 @@ std::optional<RouteProblem> ProblemOfRoute(const ClusterView& view, const Route&
                       route.service + " has no ready container, so the response is 503"};
 }
 
+// A restored store may lack the routes of containers that keep running. The hosts do not report a
+// route's logins, so adopting the route could publish a protected site.
+void AddLostRoutes(const ClusterView& view, const AppId& app, std::vector<RouteState>& states) {
+  for (const auto* const entry : view.TasksOf(app)) {
+    const std::optional<Allocation>& allocation = entry->second.allocation;
+    if (!allocation || !allocation->adopted || allocation->stopped ||
+        allocation->adopted->kind == Adoption::Kind::kSettled)
+      continue;
+    for (const RouteSpec& spec : allocation->spec->routes) {
+      const auto is_same = [&](const RouteState& one) {
+        return one.route.spec.name() == spec.name();
+      };
+      if (view.records().Find<Route>({spec.name()}) != nullptr ||
+          std::ranges::any_of(states, is_same))
+        continue;
+      states.push_back(
+          {RouteRecordOf(allocation->slot.service, spec),
+           RouteProblem{RouteTrouble::kBroken,
+                        "the restored store lacks this route; run `kvctl up` for " + app.str()}});
+    }
+  }
+}
+
 }  // namespace
 
 IngressSetting IngressSettingOf(const ClusterView& view) {
@@ -209,6 +232,9 @@ std::vector<RouteState> RouteStatesOf(const ClusterView& view, const std::option
         states.push_back({route, ProblemOfRoute(view, route, now)});
       }
     }
+  }
+  for (const auto& [id, tasks] : view.tasks_by_app()) {
+    if (!only || id == *only) AddLostRoutes(view, id, states);
   }
   return states;
 }

@@ -56,6 +56,21 @@ TEST_F(RouteProbeTest, AContainerThatIsReadyBeforeItsProbeKeepsTheRoutePending) 
   EXPECT_EQ(Verdict(), "serves");
 }
 
+TEST_F(RouteProbeTest, ARouteThatARestoreHasLostIsReportedWhileItsContainerRuns) {
+  const model::ApplicationSpec blog = Packed("x-ports: [blog.example:80]", "blog").value();
+  model::Allocation allocation;
+  allocation.slot = {{blog.name, "web"}, 1};
+  allocation.host = "h1";
+  allocation.id = model::AllocationId::New(allocation.slot, "h1", view_.revision());
+  allocation.spec = blog.services.at("web");
+  allocation.adopted = model::Adoption();
+  view_.ApplyOwn(allocation, view_.revision() + 1);
+  const auto states = RouteStatesOf(view_, blog.name, 0);
+  ASSERT_EQ(states.size(), 1);
+  EXPECT_THAT(states[0].problem.value_or(model::RouteProblem()).message,
+              HasSubstr("run `kvctl up` for blog"));
+}
+
 TEST_F(RouteProbeTest, TheProbeOfAFormerContainerAtTheSameAddressDoesNotCount) {
   AddReadyContainer();
   Probe();

@@ -27,10 +27,17 @@ Verdict JudgeIpv4(const Node& value) {
   return {Verdict::Fate::kNotApplied, "containers always have an IPv4 address"};
 }
 
+Verdict JudgeNetworkOptions(const Node& options) {
+  if (options.Find("com.docker.network.bridge.host_binding_ipv4") == nullptr) return {};
+  return {Verdict::Fate::kNotApplied,
+          "despite host_binding_ipv4, published ports open on ALL addresses of all hosts; write "
+          "the address into `ports`, as in 127.0.0.1:5432:5432"};
+}
+
 constexpr Key kNetworkKeys[] = {
     {"name"},
     Key{"driver"}.JudgedBy(JudgeNetworkDriver),
-    Key{"driver_opts", kPairs}.NotApplied(kOwnNetwork),
+    Key{"driver_opts", kPairs}.NotApplied(kOwnNetwork).JudgedBy(JudgeNetworkOptions),
     {"ipam", kMap, kAddressKeys},
     {"external", kSwitch},
     {"internal", kSwitch},
@@ -109,8 +116,9 @@ const Key* RowOf(const Key& map, std::string_view name) {
 }
 
 Verdict Judge(const Key& key, const Node& value) {
-  if (*key.why_not != '\0') return {Verdict::Fate::kNotApplied, key.why_not};
-  return key.judge != nullptr ? key.judge(value) : Verdict{};
+  const Verdict judged = key.judge != nullptr ? key.judge(value) : Verdict{};
+  if (judged.fate != Verdict::Fate::kApplied || *key.why_not == '\0') return judged;
+  return {Verdict::Fate::kNotApplied, key.why_not};
 }
 
 }  // namespace keelson::compose

@@ -235,5 +235,14 @@ TEST(LoadTest, AKeyThatIsNotAppliedIsToldWithItsLineAndTheReason) {
   EXPECT_EQ(project.Where("services.web.command.0"), "compose.yaml:6: ");
 }
 
+TEST(NetworkOptionsTest, ANoticeSaysThatTheBindingAddressDoesNotLimitPorts) {
+  const Project project =
+      LoadShop({{"compose.yaml",
+                 "services: {web: {image: a}}\nnetworks: {default: {driver_opts: "
+                 "{com.docker.network.bridge.host_binding_ipv4: 127.0.0.1}}}\n"}});
+  ASSERT_EQ(project.notices.size(), 1);
+  EXPECT_NE(project.notices[0].Text().find("ports open on ALL addresses"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace keelson::compose

@@ -52,7 +52,8 @@ struct MemberCheck {
     if (std::isinf(bound))
       evidence = "1 % of the syncs of its log exceed the range of its histogram";
     Problem& problem = Add(Kind::kMemberSlow, "disk", bound >= kBadSync, evidence,
-                           "Move the data directory to a faster or a dedicated disk.");
+                           "Move the data directory to a faster or a dedicated disk: stop kvd, "
+                           "copy the data, and mount the disk at the former path.");
     problem.alert_after = kSettledAfter;
     problem.quiet |= !figures.syncs_are_recent;  // Such an alert would outlast its cause.
   }

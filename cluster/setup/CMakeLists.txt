@@ -12,7 +12,7 @@ if(KEELSON_WITH_GRPC)
     "namespace keelson::setup { const char* MachineScript() { return R\"script(@script@)script\"; } }\n")
   add_library(keelson_machine_script ${CMAKE_CURRENT_BINARY_DIR}/machine_script.cc)
   keelson_library(keelson_setup
-    SRCS agents.cc capabilities.cc checks.cc destination.cc facts.cc firewall.cc
+    SRCS agents.cc capabilities.cc change_lock.cc checks.cc destination.cc facts.cc firewall.cc
          fleet.cc init.cc inventory.cc member_plan.cc
          members.cc nodes.cc packages.cc preflight.cc protocols.cc ssh.cc store.cc upgrade.cc
          cleanup_shell.cc reachability.cc ssh_forwarder.cc ssh_gateway.cc

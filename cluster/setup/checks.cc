@@ -52,6 +52,27 @@ void KeepPlace(const Machine& machine, const Enrolment& cluster, const JoinSetti
   }
 }
 
+// The member listens on its former address, and the other machines dial that one. Only a machine
+// that the store has removed can therefore take another one.
+void CheckChangedAddress(Machine& machine, bool is_removed, const JoinSettings& settings,
+                         Findings* findings) {
+  const Facts& facts = machine.facts;
+  Enrolment& place = machine.place;
+  if (machine.behind_nat || facts.addresses.empty() || facts.default_source == place.address ||
+      std::ranges::count(facts.addresses, place.address) > 0)
+    return;
+  if (const auto address = ChooseAddress(machine, settings); address && is_removed) {
+    place.address = *address;
+    return;
+  }
+  AddProblem(findings, machine, "the machine has joined as ", place.name, " with ",
+             place.address.Text(), ", and no longer has that address. If it is a copy of ",
+             place.name,
+             ", reinstall it. Otherwise give it the address back, or run `kvctl node rm --force ",
+             place.name, "` and add it again as ", place.name, "=", machine.destination.ssh,
+             "; it keeps its volumes");
+}
+
 void ChoosePlace(Machine& machine, const Fleet& fleet, const JoinSettings& settings,
                  Findings* findings) {
   const auto address = ChooseAddress(machine, settings);
@@ -121,20 +142,25 @@ void AssignPlaces(Fleet& fleet, const JoinSettings& settings, const std::string&
   if (settings.network && *settings.network != cluster.network) {
     findings->problems.push_back("--network: the cluster already uses " + cluster.network.Text());
   }
+  const bool has_records = !std::ranges::all_of(fleet, &Machine::named);
   for (Machine& machine : fleet) {
     if (!machine.named || !machine.error.ok()) continue;
     machine.place = machine.facts.enrolment.value_or(cluster);
     machine.behind_nat |= settings.behind_nat;
-    if (machine.facts.enrolment) {
-      KeepPlace(machine, cluster, settings, findings);
-    } else {
-      ChoosePlace(machine, fleet, settings, findings);
-    }
+    // Without any record, the store has not been asked.
+    const bool is_removed = has_records && std::ranges::none_of(fleet, [&](const Machine& one) {
+                              return !one.named && one.place.name == machine.place.name;
+                            });
+    if (!machine.facts.enrolment) ChoosePlace(machine, fleet, settings, findings);
     fleet.remove_if([&](const Machine& one) {
       const bool is_same = !one.named && one.place == machine.place;
       machine.behind_nat |= is_same && one.behind_nat;
       return is_same;
     });
+    if (!machine.facts.enrolment) continue;
+    if (machine.place.cluster == cluster.cluster)
+      CheckChangedAddress(machine, is_removed, settings, findings);
+    KeepPlace(machine, cluster, settings, findings);
   }
   CheckUnique(fleet, findings);
 }

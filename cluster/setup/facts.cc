@@ -39,6 +39,7 @@ Facts ParseFacts(const std::string& output) {
     if (key == "free" && !absl::SimpleAtoi(words[1], &facts.free_bytes)) facts.free_bytes = 0;
     if (key == "package" && !words[2].empty()) facts.packages[words[1]] = words[2];
     facts.has_secret |= key == "secret";
+    facts.has_member_settings |= key == "member-settings";
     facts.has_member_data |= key == "member-data";
     facts.has_identity |= key == "identity";
     facts.has_agent_settings |= key == "agent-settings";

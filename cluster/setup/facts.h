@@ -40,6 +40,7 @@ struct Facts {
   std::map<std::string, std::string> packages = {};  // Ours, with their versions.
   std::optional<Enrolment> enrolment = {};
   bool has_secret = false;
+  bool has_member_settings = false;  // kvd.yaml is not the package's.
   bool has_member_data = false;
   bool has_identity = false;
   bool has_agent_settings = false;

@@ -112,6 +112,11 @@ std::vector<std::string> Members::endpoints() const {
 }
 
 absl::Status Members::Grow(const client::Client& client) {
+  for (const Machine& machine : fleet_) {
+    const std::string& name = machine.place.name;
+    if (machine.named && Includes(machine) && voting_.contains(name) && !healthy_.contains(name))
+      KEELSON_TRY(Repair(client, machine));
+  }
   // The learner of an interrupted command starts again from nothing.
   for (Machine& machine : fleet_) {
     const std::set<std::string>& kept = Includes(machine) ? voting_ : healthy_;
@@ -131,27 +136,57 @@ absl::Status Members::Shrink(const client::Client& client) {
   return absl::OkStatus();
 }
 
-absl::Status Members::Add(const client::Client& client, Machine& machine) {
-  const auto source = std::ranges::find_if(
-      fleet_, [this](const Machine& one) { return one.ssh && healthy_.contains(one.place.name); });
-  if (source == fleet_.end()) {
-    return absl::FailedPreconditionError(
-        "SSH reaches no member, so the cluster's secret cannot be copied");
-  }
-  KEELSON_TRY_VALUE(secret, source->Call({"read_secret"}));
-  KEELSON_TRY_VALUE(protocols, ProtocolsFor(machine, *source, context_.progress));
-  context_.progress(machine.label() + ": becoming a member of the store");
-  KEELSON_TRY_VALUE(added, client.cluster().Add({machine.peer_url()}, {.learner = true}));
+absl::StatusOr<const Machine*> Members::FindSource() const {
+  const auto source = std::ranges::find_if(fleet_, [this](const Machine& one) {
+    return one.ssh && one.facts.has_secret && healthy_.contains(one.place.name);
+  });
+  if (source != fleet_.end()) return &*source;
+  return absl::FailedPreconditionError(
+      "SSH reaches no member, so the cluster's secret cannot be copied");
+}
+
+// `list_members` may add the member, so it runs after all that can fail at the source.
+absl::Status Members::Configure(
+    const Machine& machine, const Machine& source,
+    const std::function<absl::StatusOr<MemberList>()>& list_members) const {
+  KEELSON_TRY_VALUE(secret, source.Call({"read_secret"}));
+  KEELSON_TRY_VALUE(protocols, ProtocolsFor(machine, source, context_.progress));
+  KEELSON_TRY_VALUE(members, list_members());
   std::vector<std::string> peers;
   for (const Machine& one : fleet_) {
-    if (MemberOn(added.members, one) != nullptr)
-      peers.push_back(one.place.name + "=" + one.peer_url());
+    if (MemberOn(members, one) != nullptr) peers.push_back(one.place.name + "=" + one.peer_url());
   }
-  KEELSON_TRY(machine.Run({"configure_member", machine.place.name, machine.place.address.Text(),
-                           absl::StrJoin(peers, ","), "existing", secret, protocols.settings,
-                           protocols.jaas}));
+  return machine.Run({"configure_member", machine.place.name, machine.place.address.Text(),
+                      absl::StrJoin(peers, ","), "existing", secret, protocols.settings,
+                      protocols.jaas});
+}
+
+absl::Status Members::Add(const client::Client& client, Machine& machine) {
+  KEELSON_TRY_VALUE(source, FindSource());
+  KEELSON_TRY(Configure(machine, *source, [&]() -> absl::StatusOr<MemberList> {
+    context_.progress(machine.label() + ": becoming a member of the store");
+    KEELSON_TRY_VALUE(added, client.cluster().Add({machine.peer_url()}, {.learner = true}));
+    return added.members;
+  }));
   KEELSON_TRY(machine.Run({"start_member"}));
   return WithLog(context_.Wait([&] { return Promote(client, machine); }), machine, "kvd");
+}
+
+absl::Status Members::Repair(const client::Client& client, const Machine& machine) const {
+  if (machine.facts.has_secret && machine.facts.has_member_settings) return absl::OkStatus();
+  KEELSON_TRY_VALUE(source, FindSource());
+  if (machine.facts.has_member_settings) {
+    context_.progress(machine.label() + ": restoring the cluster's secret");
+    KEELSON_TRY_VALUE(secret, source->Call({"read_secret"}));
+    KEELSON_TRY(machine.Run({"restore_secret", secret}));
+  } else {
+    context_.progress(machine.label() + ": restoring the member's settings");
+    KEELSON_TRY(Configure(machine, *source, [&]() -> absl::StatusOr<MemberList> {
+      KEELSON_TRY_VALUE(list, client.cluster().List());
+      return list.members;
+    }));
+  }
+  return machine.Run({"restart_member"});
 }
 
 absl::Status Members::Promote(const client::Client& client, const Machine& machine) const {

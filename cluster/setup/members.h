@@ -2,6 +2,7 @@
 // member list and the machines' facts show which step is next.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -28,8 +29,16 @@ class Members {
   absl::Status Shrink(const client::Client& client);
 
  private:
+  using MemberList = std::vector<client::Member>;
+
   Members(const Context& context, Fleet& fleet) : context_(context), fleet_(fleet) {}
   absl::Status Add(const client::Client& client, Machine& machine);
+  absl::StatusOr<const Machine*> FindSource() const;
+  // Writes the settings and the secret, which `source` provides.
+  absl::Status Configure(const Machine& machine, const Machine& source,
+                         const std::function<absl::StatusOr<MemberList>()>& list_members) const;
+  // Gives a voter that is down the files that it has lost. Its data stays.
+  absl::Status Repair(const client::Client& client, const Machine& machine) const;
   absl::Status Promote(const client::Client& client, const Machine& machine) const;
   absl::Status Remove(const client::Client& client, Machine& machine) const;
 

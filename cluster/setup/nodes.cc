@@ -7,6 +7,7 @@
 #include "cluster/model/tunnel.h"
 #include "cluster/setup/agents.h"
 #include "cluster/setup/capabilities.h"
+#include "cluster/setup/change_lock.h"
 #include "cluster/setup/firewall.h"
 #include "cluster/setup/inventory.h"
 #include "cluster/setup/preflight.h"
@@ -122,6 +123,8 @@ absl::StatusOr<Nodes> JoinNamed(const Context& context, const client::Client& cl
 
 absl::StatusOr<Nodes> AddNodes(const Context& context, const client::Client& client,
                                const JoinRequest& request) {
+  std::optional<ChangeLock> lock;
+  if (!request.dry_run) lock.emplace(context, client);
   KEELSON_TRY_VALUE(fleet, ReadInventory(client));
   if (fleet.empty()) {
     return absl::FailedPreconditionError(
@@ -140,10 +143,15 @@ absl::StatusOr<Nodes> AddNodes(const Context& context, const client::Client& cli
   return JoinNamed(context, client, fleet, request);
 }
 
-absl::StatusOr<Nodes> RemoveNode(const Context& context, const client::Client& client, Fleet fleet,
+absl::StatusOr<Nodes> RemoveNode(const Context& context, const client::Client& client,
                                  const std::string& name,
                                  const std::function<absl::Status()>& remove_host) {
-  Machine& machine = *std::ranges::find(fleet, name, &Machine::label);
+  const ChangeLock lock(context, client);
+  KEELSON_TRY_VALUE(fleet, ReadInventory(client));
+  const auto found = std::ranges::find(fleet, name, &Machine::label);
+  if (found == fleet.end())
+    return absl::FailedPreconditionError(name + " has been removed meanwhile");
+  Machine& machine = *found;
   machine.leaving = true;
   Connect(fleet, context.ssh, context.progress);
   KEELSON_TRY_VALUE(members, Members::Plan(context, client, fleet));

@@ -30,8 +30,8 @@ absl::StatusOr<Nodes> AddNodes(const Context& context, const client::Client& cli
                                const JoinRequest& request);
 
 // `remove_host` deletes the host's records and revokes its certificate. It runs once the agent has
-// stopped. REQUIRES: `fleet` is the inventory, and has a machine of that name.
-absl::StatusOr<Nodes> RemoveNode(const Context& context, const client::Client& client, Fleet fleet,
+// stopped.
+absl::StatusOr<Nodes> RemoveNode(const Context& context, const client::Client& client,
                                  const std::string& name,
                                  const std::function<absl::Status()>& remove_host);
 

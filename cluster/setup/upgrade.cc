@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "client/keelson/upgrade.h"
 #include "cluster/setup/capabilities.h"
+#include "cluster/setup/change_lock.h"
 #include "cluster/setup/outage_rollback.h"
 #include "cluster/setup/replacer.h"
 #include "cluster/setup/saved_packages.h"
@@ -159,6 +160,8 @@ class Upgrader {
 absl::StatusOr<std::vector<UpgradeStep>> Upgrade(const Context& context,
                                                  const client::Client& client,
                                                  const UpgradeRequest& request) {
+  std::optional<ChangeLock> lock;
+  if (!request.dry_run) lock.emplace(context, client);
   KEELSON_TRY_VALUE(replacer, Replacer::Open(context, client, request.destinations));
   return Upgrader(context, client, request, replacer).Forward();
 }
@@ -172,6 +175,8 @@ absl::StatusOr<Rollback> RollBack(const Context& context, const client::Client& 
     if (request.dry_run) return members;
     earlier = std::move(members.steps);
   }
+  std::optional<ChangeLock> lock;
+  if (!request.dry_run) lock.emplace(context, client);
   KEELSON_TRY_VALUE(replacer, Replacer::Open(context, client, request.destinations));
   KEELSON_TRY_VALUE(rollback, Upgrader(context, client, request, replacer).Back());
   rollback.steps.insert(rollback.steps.begin(), earlier.begin(), earlier.end());

@@ -49,7 +49,8 @@ bool LeavesOneMember(const setup::Fleet& fleet, const std::vector<client::Member
          !std::ranges::find(fleet, host, &setup::Machine::label)->behind_nat;
 }
 
-ExitCode RemoveMachine(const Session& session, const model::ClusterView& view, setup::Fleet fleet) {
+ExitCode RemoveMachine(const Session& session, const model::ClusterView& view,
+                       const setup::Fleet& fleet) {
   Invocation& invocation = session.invocation();
   const std::string& host = invocation.arguments()[0];
   const bool in_use =
@@ -76,8 +77,7 @@ ExitCode RemoveMachine(const Session& session, const model::ClusterView& view, s
     if (absl::IsNotFound(status)) status = invocation.client().authority().Revoke(host);
     return absl::IsNotFound(status) ? absl::OkStatus() : status;
   };
-  const auto nodes =
-      setup::RemoveNode(context, invocation.client(), std::move(fleet), host, remove_host);
+  const auto nodes = setup::RemoveNode(context, invocation.client(), host, remove_host);
   if (!nodes.ok()) return ReportSetupFailure(invocation, nodes.status());
   invocation.out() << host << " is removed\n";
   WarnOfDataOn(view, host, invocation.err());
@@ -101,7 +101,7 @@ ExitCode RunNodeRm(Invocation& invocation) {
   auto fleet = setup::ReadInventory(invocation.client());
   if (!fleet.ok()) return invocation.Report(fleet.status());
   if (std::ranges::count(*fleet, host, &setup::Machine::label) > 0) {
-    return RemoveMachine(session, *view, *std::move(fleet));
+    return RemoveMachine(session, *view, *fleet);
   }
   const auto removal = control::RemoveHost(session.context(), host, ForceOf(invocation)).Get();
   if (!removal.ok()) return invocation.Report(removal.status());

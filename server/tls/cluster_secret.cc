@@ -106,7 +106,9 @@ absl::StatusOr<ClusterSecret> ClusterSecret::Parse(std::string text) {
     masters.push_back(MasterOf(line));
   }
   if (!masters.empty()) return ClusterSecret(std::move(masters));
-  return absl::InvalidArgumentError("no secret in it; `openssl rand -hex 32` makes one");
+  return absl::InvalidArgumentError(
+      "no secret in it; copy the file of another member, or make one for a new cluster with "
+      "`openssl rand -hex 32`");
 }
 
 KeyPtr ClusterSecret::KeyFor(size_t number, std::string_view purpose) const {

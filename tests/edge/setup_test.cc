@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "cluster/setup/capabilities.h"
 #include "cluster/setup/checks.h"
@@ -132,6 +133,31 @@ TEST(SetupTest, AMachineOfAnotherClusterIsRefused) {
   AssignPlaces(fleet, {}, "id", &findings);
   EXPECT_THAT(findings.problems,
               ElementsAre(HasSubstr("b: the machine belongs to another cluster")));
+}
+
+TEST(SetupTest, AMachineWhoseAddressHasChangedIsRefusedUnlessItIsBehindNat) {
+  for (const bool behind_nat : {false, true}) {
+    Fleet fleet = NamedMachines({{"root@a"}});
+    fleet.front().facts = ParseFacts("cluster one a 10.0.0.1 10.210.0.0/16\naddress 10.0.0.9/24");
+    Findings findings;
+    AssignPlaces(fleet, {.behind_nat = behind_nat}, "id", &findings);
+    EXPECT_EQ(absl::StrContains(absl::StrJoin(findings.problems, ""), "no longer has that address"),
+              !behind_nat);
+  }
+}
+
+TEST(SetupTest, OnlyARemovedMachineReturnsWithAnotherAddress) {
+  for (const std::string recorded : {"a 10.0.0.1", "b 10.0.0.2"}) {
+    Fleet fleet = NamedMachines({{"root@a"}});
+    fleet.front().facts = ParseFacts("cluster one a 10.0.0.1 10.210.0.0/16\naddress 10.0.0.9/24");
+    const Facts record = ParseFacts("cluster one " + recorded + " 10.210.0.0/16");
+    fleet.push_back({.place = record.enrolment.value_or(Enrolment())});
+    Findings findings;
+    AssignPlaces(fleet, {}, "id", &findings);
+    const bool is_removed = recorded.starts_with("b");
+    EXPECT_EQ(findings.problems.empty(), is_removed);
+    EXPECT_EQ(fleet.front().place.address.Text(), is_removed ? "10.0.0.9" : "10.0.0.1");
+  }
 }
 
 TEST(SetupTest, ASlowDiskGetsAWarningAndAVerySlowOneIsRefused) {

@@ -2,10 +2,14 @@
 
 # configure_agent NAME ADDRESS NETWORK ENDPOINTS [TOKEN]: ADDRESS may be empty.
 configure_agent() {
-  local text
+  local text former
   lock
   if [ -f $etc/kvagent.conf ]; then
     text=$(sed -E "/^#/! s|--join[ =][^ \"]*|--join $4|" $etc/kvagent.conf)
+    # A machine that was removed may return with another address.
+    former=$(sed -En '/^#/! s|.*--address[ =]([0-9.]+).*|\1|p' <<<"$text")
+    [[ -z $former || -z $2 || -n $(device_with "$former") ]] ||
+      text=$(sed -E "/^#/! s|--address[ =][0-9.]+|--address $2|" <<<"$text")
   else
     text="# kvctl keeps --join up to date. You may add flags: \`kvagent --help\` lists them.
 KVAGENT_FLAGS=\"--join $4 --name $1 ${2:+--address $2 }--network $3 --token-file $etc/host.token\""

@@ -14,7 +14,7 @@ start_recovery() {
   command -v restic >/dev/null || fail "restic is not installed; install the package restic"
   trap 'rm -rf /run/keelson-recovery' EXIT
   install -d -m 700 "$home" $scratch
-  env -i PATH="$PATH" HOME="$home" kvctl login --endpoints "$3" --name "$2" --token-file $data/admin.token
+  env -i PATH="$PATH" HOME="$home" kvctl login --endpoints "$3" --name "$2" --token-file $member_data/admin.token
   put "$home/recovery.json" 600 root "$4"
   put "$home/job" 600 root "$(declare -f recovery_job; printf '%q ' recovery_job "${@:5}")"
   touch "$home/polled" "$home/err"

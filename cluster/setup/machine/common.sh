@@ -14,6 +14,16 @@ log=/var/log/keelson-setup.log
 datagrams=/run/keelson-probe.senders
 drop_in=/etc/systemd/system/kvd.service.d/member.conf
 
+# directory_setting NAME: prints the absolute path that kvd.yaml has for this setting, if any.
+directory_setting() {
+  [ ! -f $etc/kvd.yaml ] || sed -En "s|^$1: *[\"']?(/[[:alnum:]_./+@-]+)[\"']? *(#.*)?$|\1|p" $etc/kvd.yaml
+}
+
+# The user may have moved the member's data to another disk. kvctl reads it there, and never moves it.
+member_data=$(directory_setting data-dir)
+member_data=${member_data:-$data}
+member_log=$(directory_setting wal-dir)
+
 # kvctl reports the last line of the standard error.
 fail() { echo "$*" >&2; exit 1; }
 

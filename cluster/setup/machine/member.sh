@@ -9,7 +9,7 @@ ConditionPathExists=$etc/cluster.secret
 # A removed member stays off, so that it never forms a second store with other removed ones.
 ConditionPathExists=!$data/removed
 [Service]
-ExecStopPost=-/bin/sh -c 'test x\$\$EXIT_STATUS != x3 || { touch $data/removed; sync $data; }'"
+ExecStopPost=-/bin/sh -c 'test x\$\$EXIT_STATUS != x3 || { mkdir -p $data; touch $data/removed; sync $data; }'"
   systemctl daemon-reload
 }
 
@@ -52,6 +52,9 @@ end_founding() {
   put $etc/kvd.yaml 644 root "$(sed 's/^initial-cluster-state: new$/initial-cluster-state: existing/' $etc/kvd.yaml)"
 }
 
+restore_secret() { lock; put $etc/cluster.secret 400 keelson "$1"; }
+
+restart_member() { systemctl --quiet enable kvd; systemctl --no-block restart kvd; }
 start_member() { systemctl --quiet enable kvd; systemctl --no-block start kvd; }
 
 # REQUIRES: the store does not list this machine as a member.
@@ -66,6 +69,11 @@ retire_member() {
     while [ -e $data.removed.$number ]; do number=$((number + 1)); done
     [ ! -e $data.removed ] || mv $data.removed $data.removed.$number
     mv $data $data.removed
+  fi
+  if [[ ${member_data%/} != "$data" || -n $member_log ]]; then
+    # Data on another disk stays there. Without the setting, no later member finds it.
+    rm -f $member_data/admin.token
+    sed -Ei 's/^(data|wal)-dir:/# &/' $etc/kvd.yaml
   fi
   rm -f $etc/copied.jaas $etc/cluster.secret
 }

@@ -26,7 +26,7 @@ inspect_member() {
   kvd --version >/dev/null || fail "kvd does not start; after an upgrade, run \`kvctl upgrade --rollback\`"
   [[ $(systemctl is-active kvd) != activ* ]] || trap 'timeout 60 systemctl start kvd || true' EXIT
   stop kvd
-  runuser -u keelson -- kvd inspect $data -o json 2>&1 || true
+  runuser -u keelson -- kvd inspect $member_data -o json 2>&1 || true
 }
 
 # list_voters URL: prints the id, the name and the peer URL of each voter.
@@ -38,9 +38,10 @@ list_voters() {
 keep_copy_of_data() {
   [ ! -d "$1" ] || return 0
   rm -rf $data.partial
-  if ! cp -a --reflink=auto $data $data.partial; then
+  if ! cp -a --reflink=auto $member_data/. $data.partial ||
+    ! { [ -z "$member_log" ] || cp -a --reflink=auto $member_log/. $data.partial/wal-dir; }; then
     rm -rf $data.partial
-    fail "cannot copy $data, which needs $(du -sh $data | cut -f 1) of free space beside it"
+    fail "cannot copy $member_data, which needs $(du -sh $member_data/ | cut -f 1) of free space in ${data%/*}"
   fi
   rm -f $data.partial/admin.token
   sync -f $data.partial

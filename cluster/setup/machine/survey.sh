@@ -3,6 +3,12 @@
 # Prints the name that the files for this machine have.
 architecture() { if [ "$(installer)" = apt ]; then dpkg --print-architecture; else uname -m; fi; }
 
+# A crash or a full disk may have left a file empty. The agent then needs a new token.
+has_whole_identity() {
+  local part
+  for part in ca cert key; do grep -qs -e '^-----END' $identity/$part.pem || return 1; done
+}
+
 # Prints one fact on each line, for facts.cc.
 survey() {
   [ -d /run/systemd/system ] || fail "the machine does not run systemd"
@@ -20,9 +26,10 @@ survey() {
   ss -Hlntup | awk '{ sub(/.*:/, "", $5); split($7, holder, "\""); print "listener", $1, $5, holder[2] }'
   for part in server agent client; do echo "package keelson-$part $(version_of keelson-$part)"; done
   [ ! -f $etc/cluster.id ] || echo "cluster $(<$etc/cluster.id)"
-  [ ! -f $etc/cluster.secret ] || echo secret
-  [ -z "$(find $data/ -name '*.wal' -print -quit 2>/dev/null)" ] || echo member-data
-  [ ! -f $identity/cert.pem ] || echo identity
+  [ ! -s $etc/cluster.secret ] || echo secret
+  ! grep -qs '^[^#]*cluster-secret-file' $etc/kvd.yaml || echo member-settings
+  [ -z "$(find "${member_log:-$member_data}/" -name '*.wal' -print -quit 2>/dev/null)" ] || echo member-data
+  ! has_whole_identity || echo identity
   [ ! -f $etc/kvagent.conf ] || echo agent-settings
 }
 
@@ -40,7 +47,7 @@ measure_disk() {
 read_secret() { cat $etc/cluster.secret; }
 read_settings() { cat $etc/kvd.yaml; }
 read_jaas() { base64 -- "$1"; }
-read_admin_token() { cat $data/admin.token; }
+read_admin_token() { cat $member_data/admin.token; }
 
 # has_run_for UNIT SECONDS
 has_run_for() {

@@ -61,7 +61,7 @@ patiently() {
 
 # Filters the output of a package manager into one line.
 errors_of_output() {
-  grep -Ei -m 4 '^E: |Depends: |^(dpkg: )?error|is needed by|needs .* space' | tr -s ' \t\n' ' '
+  grep -Ei -m 4 '^E: |Depends: |^(dpkg: )?error|is needed by|needs .* space|unable to execute' | tr -s ' \t\r\n' ' '
 }
 
 last_errors() { errors_of_output <$log.last; }

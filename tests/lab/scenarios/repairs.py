@@ -1,0 +1,82 @@
+"""Machines of `kvctl init` that a crash or their owner has changed."""
+
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from lab.check import scenario
+from lab.commands import require, run, say, wait_until
+from lab.rented import Provider, RentedMachine, provider
+from lab.scenarios.emergencies import require_members
+
+# After each of these scripts, `kvctl node add` must repair the machine.
+DAMAGES = (
+    ": >/var/lib/kvagent/identity/cert.pem; : >/var/lib/kvagent/tunnel.key; systemctl restart kvagent",
+    "systemctl stop kvd; : >/etc/keelson/cluster.secret",
+    "apt-get purge --yes keelson-agent keelson-server",
+)
+
+
+def add_at_once(site: Provider, *machines: RentedMachine) -> None:
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda machine: site.kvctl("node", "add", machine.login), machines))
+
+
+def link_to_another_disk(machine: RentedMachine) -> None:
+    machine.sh("systemctl stop kvagent kvd; mkdir /mnt/ssd; for name in keelson kvagent; do "
+               "cp -R /var/lib/$name /mnt/ssd; rm -r /var/lib/$name; ln -s /mnt/ssd/$name /var/lib; done; "
+               "systemctl start kvd kvagent")
+
+
+def move_data_dir(site: Provider, machine: RentedMachine) -> None:
+    """The member is down, and must not count as one that has lost its data."""
+    machine.sh("systemctl stop kvd; mv /var/lib/keelson/data /mnt/data; "
+               "sed -i 's|^data-dir:.*|data-dir: /mnt/data|' /etc/keelson/kvd.yaml")
+    progress = site.kvctl("node", "add", machine.login).stderr
+    require("leaving the store" not in progress, f"the member was replaced:\n{progress}")
+    site.user.sh("rm /root/.config/keelson/default/*.pem")
+    site.kvctl("init", machine.login)
+
+
+def start_a_copy(site: Provider, original: RentedMachine) -> None:
+    """The copy has the original's files, and another address."""
+    copy = site.rent()
+    copy.power_off()
+    shutil.rmtree(copy.disk / "srv/changes")
+    run("cp", "-a", original.disk / "srv/changes", copy.disk / "srv/changes", check=False, timeout=300)
+    copy.power_on()
+    wait_until("the copy gives way",
+               lambda: "another machine runs as the host" in copy.run("journalctl", "-b", "-u", "kvagent").stdout, 120, 2)
+    site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
+    copy.power_off()
+
+
+def change_address(site: Provider, machine: RentedMachine) -> None:
+    machine.power_off()
+    machine.address = "10.99.0.23"
+    machine.power_on()
+    site.require_refusal(["node", "add", machine.login], "no longer has that address")
+    site.kvctl("node", "rm", "--force", machine.name)
+    site.kvctl("node", "add", f"{machine.name}={machine.login}")
+
+
+@scenario("init-repairs", "node add repairs empty files and purged packages; data may move; a clone gives way")
+def init_repairs(programs: Path) -> str:
+    with provider(programs, 3) as site:
+        h1, h2, h3 = site.machines
+        site.kvctl("init", h1.login)
+        add_at_once(site, h2, h3)
+        require_members(site, h1, h2, h3)
+        for damage in DAMAGES:
+            say(damage)
+            h2.sh(damage)
+            site.kvctl("node", "add", h2.login)
+            require_members(site, h1, h2, h3)
+        link_to_another_disk(h2)
+        wait_until("the agent runs", lambda: ":7600" in h2.run("ss", "-Hltn").stdout, 60)
+        require_members(site, h1, h2, h3)
+        move_data_dir(site, h1)
+        start_a_copy(site, h3)
+        change_address(site, h3)
+        require_members(site, h1, h2, h3)
+        return ""

@@ -21,6 +21,8 @@ grpc::ChannelArguments ArgumentsFor(const HostAddress& host) {
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   // A transparent retry may continue a stream after a failed write, which ends an upload early.
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
+  // Agents are reached directly, as members are, whatever https_proxy says.
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetSslTargetNameOverride(client::HostServerName(host.name));
   return arguments;
 }
@@ -102,8 +104,7 @@ HostChannels::Channel HostChannels::ReadyRelayed(const HostAddress& host) {
 }
 
 HostChannels::Channel HostChannels::NewRelayed(const HostAddress& host, Channel gateway) {
-  grpc::ChannelArguments arguments = ArgumentsFor(host);
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  const grpc::ChannelArguments arguments = ArgumentsFor(host);
   const std::lock_guard lock(mutex_);
   Relayed& relayed = relayed_[host.name];
   if (relayed.port == nullptr) relayed.port = std::make_unique<RelayPort>(host.name);

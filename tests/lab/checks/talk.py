@@ -87,6 +87,7 @@ def programs_run(lab: Lab, count: int) -> str:
     done = shop.kvctl("exec", "web", "sh", "-c", "cat; exit 42", stdin="abc", check=False)
     require((done.returncode, done.stdout) == (42, "abc"),
             f"a program that ends with 42: {done.returncode}, {done.stdout!r}, {done.stderr!r}")
+    lab.user.run("env", "https_proxy=http://127.0.0.1:9", "kvctl", "exec", "-p", "exec", "web", "true")
     terminal, end = pty.openpty()
     resize(terminal, 30, 100)
     h1 = lab["h1"]

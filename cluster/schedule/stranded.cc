@@ -32,7 +32,10 @@ bool IsStranded(const model::ClusterView& cluster, const model::HostView& host,
   if (HasLostEngine(host) && (status == nullptr || !status->running)) return true;
   const bool has_container = status != nullptr && !status->container.empty();
   if (model::HasFailed(host.info->conditions.disk) && !has_container) return true;
-  return host.isolation && host.isolation->lasting && !allocation.spec->networks.empty() &&
+  const std::optional<model::Condition>& network = host.info->conditions.network;
+  const bool is_cut_off =
+      (host.isolation && host.isolation->lasting) || (network && network->lasting);
+  return is_cut_off && !allocation.spec->networks.empty() &&
          !KeepsDataOn(cluster, allocation.app(), allocation.host);
 }
 

@@ -11,8 +11,8 @@ bool HasLostEngine(const model::HostView& host);
 
 // - A host that has lost its engine is left by the tasks that do not run. With live-restore, a
 //   container may still serve.
-// - A host that has been isolated for longer than the grace period is left by all tasks in the
-//   overlay network, unless their application keeps data there.
+// - A host that has been isolated, or without its network, for longer than the grace period is left
+//   by all tasks in the overlay network, unless their application keeps data there.
 // - A host with a full disk is left by the tasks whose container has not been created.
 bool IsStranded(const model::ClusterView& cluster, const model::HostView& host,
                 const model::Allocation& allocation, const model::TaskStatus* status);

@@ -147,6 +147,20 @@ TEST_F(BrokenHostsTest, ContainersLeaveAnIsolatedHostAfterTheGracePeriod) {
   EXPECT_EQ(Serving(), 3);
 }
 
+TEST_F(BrokenHostsTest, ContainersLeaveAHostWithoutANetworkUnlessNoHostHasOne) {
+  const auto set_network = [this](const std::string& host, const model::Condition& condition) {
+    cluster_.ChangeHost(host, [&](model::HostInfo& info) { info.conditions.network = condition; });
+  };
+  Up(Service("web", "", kThree));
+  for (const char* host : {"h1", "h2", "h3"}) set_network(host, kLasting);
+  cluster_.Settle();
+  EXPECT_THAT(cluster_.HostsOf("web"), ElementsAre("h1", "h2", "h3"));
+  set_network("h1", {});
+  set_network("h2", kBrief);
+  cluster_.Settle();
+  EXPECT_THAT(cluster_.HostsOf("web"), ::testing::UnorderedElementsAre("h1", "h1", "h2"));
+}
+
 TEST_F(BrokenHostsTest, NothingMovesIfTheWholeNetworkIsBroken) {
   Up(Service("web", "", kThree));
   const std::vector<std::string> ids = cluster_.IdsOf("web");

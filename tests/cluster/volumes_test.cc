@@ -244,6 +244,21 @@ TEST_F(AgentVolumesTest, TheMountPointOfADiskThatIsNotMountedIsNotTakenForItsDat
   EXPECT_TRUE(after_reboot["a"].ready());
 }
 
+TEST_F(AgentVolumesTest, AContainerThatReturnsWithTheEnginesDiskEndsTheFailureOfItsCreation) {
+  engine_.FailNext("POST /containers/create", {400, R"({"message":"no disk"})"});
+  Want({Rows("a", 7)});
+  ASSERT_THAT(states_["a"].message, HasSubstr("no disk"));
+  // A second agent stands in for the disk, and puts the running container into the engine.
+  std::map<std::string, model::TaskStatus> ignored;
+  const auto other = StartAgent(ignored);
+  other->Resync();
+  other->SetDesired(ById({Rows("a", 7)}), Source::kStore);
+  Run();
+  SendEvent(kWeb);
+  Run(absl::Seconds(5));
+  EXPECT_TRUE(states_["a"].ready()) << states_["a"].message;
+}
+
 TEST_F(AgentVolumesTest, ASubpathIsRefusedByAnEngineThatWouldMountTheWholeVolume) {
   const std::string mount =
       R"({"type":"volume","source":"rows","target":"/d","volume":{"subpath":"open"}})";

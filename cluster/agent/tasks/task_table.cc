@@ -147,6 +147,14 @@ void TaskTable::Record(const Id& id, const Container& container) {
   }
   const bool started = container.run == Container::Run::kRunning &&
                        (!before || before->started_at != container.started_at);
+  // The container that could not be created has returned, for example with the engine's disk. No
+  // further action would end that failure.
+  if (started && !before && observed.failure && !observed.failure->timed_out &&
+      task.progress != Task::Progress::kActing) {
+    observed.failure.reset();
+    observed.failures = 0;
+    task.progress = Task::Progress::kIdle;
+  }
   if (started) {
     observed.probe_passed = task.was_ready && container.health == Container::Health::kNone;
     // This container may have restarted while no agent ran, so a probe must confirm its readiness.

@@ -284,8 +284,8 @@ The key stays the same.
        .summary = "Revoke the certificate of a user or a host",
        .details =
            R"(The certificates of NAME are refused within a second, also on open connections, and
-cannot be renewed. All existing tokens become invalid, but those of users outlast the revocation
-of a host. NAME can join again with a new token.
+cannot be renewed. All existing tokens become invalid, but a user's token outlasts the revocation
+of a host or of another user. NAME can join again with a new token.
 )",
        .examples = "  kvctl identity revoke h1\n",
        .min_arguments = 1,

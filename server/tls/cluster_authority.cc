@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/check.h"
@@ -38,6 +39,18 @@ std::string ProofOf(const ClusterSecret& secret, size_t number, const v1::JoinTo
 absl::Status BadToken(absl::string_view why) {
   return absl::UnauthenticatedError(
       absl::StrCat("keelson: the token ", why, "; `kvctl token create` makes one"));
+}
+
+// A host may have kept its own token and a member's admin.token, and an admin may have made any
+// token. Neither a host nor a user gets the token of another user.
+bool OutlastsRevocations(const v1::JoinToken& token, const ClusterAuthority::Keys& keys) {
+  if (token.revocations() >= keys.revocations) return true;
+  const uint32_t since = keys.revocations - token.revocations();
+  const std::vector<std::string>& latest = keys.latest_revocations;
+  if (!token.role().starts_with(kUserRole) || since > latest.size()) return false;
+  return std::none_of(latest.end() - since, latest.end(), [&token](const std::string& revoked) {
+    return absl::EqualsIgnoreCase(revoked, token.role());
+  });
 }
 
 }  // namespace
@@ -231,10 +244,7 @@ absl::StatusOr<std::string> ClusterAuthority::CheckToken(const std::string& toke
       continue;
     }
     if (said.expires() <= Now()) return BadToken("has ended");
-    // A host may have kept its own token and a member's admin.token, but never gets a user's.
-    const Keys current = keys();
-    const uint32_t harmless = said.role().starts_with(kUserRole) ? current.host_revocations : 0;
-    if (said.revocations() + harmless < current.revocations) {
+    if (!OutlastsRevocations(said, keys())) {
       return BadToken("is no longer valid, because revoking an identity ends all earlier tokens");
     }
     return said.role();

@@ -56,8 +56,9 @@ class ClusterAuthority {
     std::vector<FormerKey> former = {};
     uint32_t revocations = 0;     // so far; each ends the tokens made before it
     int64_t longest_seconds = 0;  // for which any member has ever issued certificates
-    // How many of the latest revocations were those of hosts, which spare the tokens of users.
-    uint32_t host_revocations = 0;
+    // The revocations since that of an admin, the oldest first: "host", "manager" or "user:NAME".
+    // They spare the tokens of all other users.
+    std::vector<std::string> latest_revocations = {};
     friend bool operator==(const Keys&, const Keys&) = default;
   };
 

@@ -14,6 +14,15 @@ namespace {
 // What clocks may differ by, and a request be under way.
 constexpr int64_t kSlackSeconds = 300;
 
+// A token from before the first entry of `latest` is invalid.
+void RecordRevocation(const v1::JoinedIdentity& identity, std::vector<std::string>& latest) {
+  constexpr size_t kMaxRevocations = 1000;
+  const std::string& role = identity.role();
+  if (role == kAdminRole) return latest.clear();
+  if (latest.size() >= kMaxRevocations) latest.erase(latest.begin());
+  latest.push_back(role == kUserRole ? absl::StrCat(role, ":", identity.name()) : role);
+}
+
 // Adds a method for admins.
 template <typename Request>
 void AddForAdmins(Methods& methods, std::string_view path,
@@ -92,9 +101,7 @@ void AuthorityService::Revoke(const CallPtr& call, const std::string& name) {
     }
     ClusterAuthority::Keys keys = state_->keys();
     ++keys.revocations;
-    const std::string& role = (*known)->identity.role();
-    keys.host_revocations =
-        role == kHostRole || role == kManagerRole ? keys.host_revocations + 1 : 0;
+    RecordRevocation((*known)->identity, keys.latest_revocations);
     etcdserverpb::TxnRequest transaction;
     AuthorityState::Expect(name, (*known)->mod_revision, &transaction);
     state_->Replace(keys, &transaction);

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/sha256.h"
+#include "proto/keelson/cluster_keys.h"
 #include "proto/keelson/revocation.h"
 #include "server/api/methods.h"
 #include "server/apply/errors.h"
@@ -60,6 +61,18 @@ std::string DigestOfToken(const std::string& token) {
 
 bool HasKey(const v1::JoinedIdentity& identity, const std::string& key) {
   return identity.key() == key || absl::c_linear_search(identity.earlier_keys(), key);
+}
+
+// A second machine with the name of a host would revoke it, which stops all of its containers.
+absl::Status RefuseRunningHost(const storage::ReadView& view, const v1::JoinedIdentity& identity) {
+  if (identity.role() != kHostRole && identity.role() != kManagerRole) return absl::OkStatus();
+  const auto live = view.Get(absl::StrCat(cluster_keys::kHosts, identity.name(), "/live"));
+  if (!live.ok() || *live == nullptr) return live.status();
+  return absl::AlreadyExistsError(
+      absl::StrCat("keelson: the host ", identity.name(),
+                   " is running on another machine; choose another "
+                   "--name, or stop its agent, or run `kvctl identity revoke ",
+                   identity.name(), "`"));
 }
 
 // Logins with one token, such as those of parallel CI jobs, share an identity. A login with another
@@ -276,6 +289,10 @@ std::optional<etcdserverpb::TxnRequest> AuthorityService::Admission(Call& call,
     return refuse(absl::AlreadyExistsError(
         absl::StrCat("keelson: another user or host has joined as ", identity.name(), "; --name ",
                      identity.name(), " replaces it, and another --name keeps both")));
+  }
+  if (*former && !HasKey((*former)->identity, identity.key())) {
+    const absl::Status status = RefuseRunningHost(*node_.View(), identity);
+    if (!status.ok()) return refuse(status);
   }
   // Who comes again, reinstalled, takes the place; what it was before is no more.
   const auto ended = *former ? InheritKeys((*former)->identity, &identity) : std::nullopt;

@@ -29,13 +29,13 @@ std::string IdentityKey(const std::string& name) {
   return absl::StrCat(ToAbsl(kIdentityKeys), name);
 }
 
-std::string HostRevocationsKey() { return absl::StrCat(ToAbsl(kAuthorityKey), "/hosts"); }
+std::string RevocationsKey() { return absl::StrCat(ToAbsl(kAuthorityKey), "/revocations"); }
 
 // An older member revokes without updating the record. Its revocation thus ends all tokens.
-uint32_t HostRevocationsIn(std::string_view record, uint32_t revocations) {
+std::vector<std::string> LatestRevocationsIn(std::string_view record, uint32_t revocations) {
   const auto json = ParseJson(record);
-  if (!json.ok() || json->IntOf("revocations") != int64_t{revocations}) return 0;
-  return static_cast<uint32_t>(json->IntOf("of_hosts"));
+  if (!json.ok() || json->IntOf("revocations") != int64_t{revocations}) return {};
+  return json->TextsOf("latest");
 }
 
 void Delete(const std::string& key, etcdserverpb::TxnRequest* transaction) {
@@ -64,16 +64,16 @@ int64_t AuthorityState::RevisionIn(const storage::ReadView& view) {
 void AuthorityState::Load(const storage::ReadView& view) {
   const auto stored = view.Get(kAuthorityKey);
   const auto all_revoked = All(view, kRevokedKeys);
-  const auto of_hosts = view.Get(HostRevocationsKey());
-  if (!stored.ok() || !all_revoked.ok() || !of_hosts.ok()) return;
+  const auto latest = view.Get(RevocationsKey());
+  if (!stored.ok() || !all_revoked.ok() || !latest.ok()) return;
   loaded_ = true;
   revision_ = *stored != nullptr ? (*stored)->mod_revision : 0;
   v1::AuthorityKeys keys;
   if (*stored != nullptr && ReadStored(codec_, (*stored)->value, &keys)) {
     keys_.generation = std::max<uint32_t>(keys.generation(), 1);
     keys_.revocations = keys.revocations();
-    if (*of_hosts != nullptr) {
-      keys_.host_revocations = HostRevocationsIn((*of_hosts)->value, keys.revocations());
+    if (*latest != nullptr) {
+      keys_.latest_revocations = LatestRevocationsIn((*latest)->value, keys.revocations());
     }
     keys_.longest_seconds = keys.longest_seconds();
     for (const auto& former : keys.former()) {
@@ -159,11 +159,12 @@ void AuthorityState::Replace(const ClusterAuthority::Keys& keys,
     former->set_distrusted(distrusted);
   }
   PutStored(codec_, std::string(kAuthorityKey), stored, transaction);
-  if (keys.host_revocations == keys_.host_revocations) return;
+  if (keys.revocations == keys_.revocations) return;
   auto* const put = transaction->add_success()->mutable_request_put();
-  put->set_key(HostRevocationsKey());
-  put->set_value(absl::StrCat(R"({"revocations":)", keys.revocations, R"(,"of_hosts":)",
-                              keys.host_revocations, "}"));
+  put->set_key(RevocationsKey());
+  put->set_value(
+      ToJson(JsonValue::Object({{"revocations", JsonValue::Int(keys.revocations)},
+                                {"latest", JsonValue::Texts(keys.latest_revocations)}})));
 }
 
 }  // namespace keelson::server

@@ -333,6 +333,31 @@ TEST_F(AuthorityServiceTest, OnlyAUsersTokenOutlastsTheRevocationOfHosts) {
   EXPECT_EQ(valid_after("h3"), "");
 }
 
+TEST_F(AuthorityServiceTest, AUsersTokenOutlastsTheRevocationOfAnotherUser) {
+  const std::string of_ci = members_[0]->authority.MakeToken("user:ci", now_ + 600);
+  const std::string of_bob = members_[0]->authority.MakeToken("user:bob", now_ + 600);
+  ASSERT_TRUE(Join(0, "bob", key_, "user:bob").ok());
+  ASSERT_TRUE(Join(0, "h1", NewPrivateKey()).ok());
+  ASSERT_EQ(Revoke("bob"), absl::OkStatus());
+  const std::string renewed = members_[1]->authority.MakeToken("user:bob", now_ + 600);
+  ASSERT_EQ(Revoke("h1"), absl::OkStatus());
+  cluster_.RunFor(std::chrono::milliseconds(1100));
+  EXPECT_TRUE(members_[2]->authority.CheckToken(of_ci).ok());
+  EXPECT_FALSE(members_[2]->authority.CheckToken(of_bob).ok());
+  EXPECT_TRUE(members_[2]->authority.CheckToken(renewed).ok());
+}
+
+TEST_F(AuthorityServiceTest, ASecondMachineDoesNotTakeThePlaceOfARunningHost) {
+  ASSERT_TRUE(Join(0, "h1", key_).ok());
+  cluster_.Put(0, "/keelson/hosts/h1/live", "boot");
+  EXPECT_THAT(Join(1, "h1", NewPrivateKey()).status().ToString(), HasSubstr("h1 is running"));
+  EXPECT_TRUE(Renew(2, "h1", key_).ok());
+  EXPECT_TRUE(Join(1, "h1", key_).ok()) << "a join whose response was lost is repeated";
+  ASSERT_EQ(Revoke("h1"), absl::OkStatus());
+  cluster_.RunFor(std::chrono::milliseconds(1100));
+  EXPECT_TRUE(Join(1, "h1", NewPrivateKey()).ok());
+}
+
 TEST_F(AuthorityServiceTest, AUserLogsInTwiceWithOneTokenAndReplacesNobody) {
   ASSERT_TRUE(Join(0, "ci", key_, "user:ci", true).ok());
   EXPECT_FALSE(Join(1, "ci", NewPrivateKey(), "user:ci", true).value().replaced());

@@ -101,12 +101,16 @@ bool IsKnownAsRevoked(const AgentFlags& flags) {
   return identity.ok() && ReadTextFile(RevocationMarkFile(flags)).value_or("") == MarkOf(*identity);
 }
 
+void StopOwnContainers(const AgentFlags& flags) {
+  const absl::Status stopped = StopAllContainers(engine::Docker(flags.engine));
+  if (!stopped.ok()) AgentLog(Log).Warn("can't stop the containers of this host", stopped);
+}
+
 void StopContainersOfRevoked(const AgentFlags& flags) {
   Warn(
       "this host was revoked, so it runs no container until it joins again with a new token "
       "(kvctl node add)");
-  const absl::Status stopped = StopAllContainers(engine::Docker(flags.engine));
-  if (!stopped.ok()) AgentLog(Log).Warn("can't stop the containers of this host", stopped);
+  StopOwnContainers(flags);
 }
 
 void StopContainersIfRevoked(const AgentFlags& flags) {

@@ -19,6 +19,9 @@ void KeepIdentity(const AgentFlags& flags, const client::Client& client, HostAge
 // Whether an agent has found that the present certificate was revoked.
 bool IsKnownAsRevoked(const AgentFlags& flags);
 
+// Blocks, and logs a failure.
+void StopOwnContainers(const AgentFlags& flags);
+
 // These two block. The second asks the store, for an agent that has obtained no certificate.
 void StopContainersOfRevoked(const AgentFlags& flags);
 void StopContainersIfRevoked(const AgentFlags& flags);

@@ -7,7 +7,9 @@
 #include <iostream>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "base/bounded_read.h"
 #include "base/try.h"
 #include "base/version.h"
@@ -22,6 +24,7 @@
 #include "cluster/kvagent/identity_keeper.h"
 #include "cluster/kvagent/log.h"
 #include "cluster/kvagent/network_keeper.h"
+#include "cluster/kvagent/twin_guard.h"
 #include "cluster/net/network.h"
 
 namespace keelson::agent {
@@ -33,6 +36,23 @@ std::string MachineName() {
   std::array<char, 256> name{};
   if (gethostname(name.data(), name.size() - 1) != 0) return "";
   return absl::AsciiStrToLower(name.data());
+}
+
+// The cluster refuses the name of a live host, and the lease of this machine's former agent may
+// last for some more seconds.
+absl::StatusOr<client::Identity> Join(const AgentFlags& flags, const std::string& token) {
+  const absl::Time deadline = absl::Now() + absl::Seconds(20);
+  while (true) {
+    auto joined = client::JoinCluster({.endpoints = flags.endpoints,
+                                       .token = token,
+                                       .name = flags.name,
+                                       .directory = IdentityDirectory(flags),
+                                       .timeout = absl::Seconds(30)});
+    const bool is_live = absl::IsAlreadyExists(joined.status()) &&
+                         absl::StrContains(joined.status().message(), " is running ");
+    if (!is_live || absl::Now() > deadline) return joined;
+    absl::SleepFor(absl::Seconds(1));
+  }
 }
 
 absl::StatusOr<client::Identity> ObtainIdentity(const AgentFlags& flags) {
@@ -59,17 +79,17 @@ absl::StatusOr<client::Identity> ObtainIdentity(const AgentFlags& flags) {
     }
     if (token.empty()) return renewed;
   }
+  if (token.empty() && !absl::IsNotFound(known.status())) {
+    return absl::DataLossError(absl::StrCat(
+        known.status().message(), "; run `kvctl node add` for this machine, or pass a new token"));
+  }
   if (token.empty()) {
     return absl::FailedPreconditionError(absl::StrCat(
         "this host has not joined yet: run it once with --token; `kvctl token create --role host` "
         "prints one, and --role manager for a host that may run the scheduler (",
         directory, ")"));
   }
-  return client::JoinCluster({.endpoints = flags.endpoints,
-                              .token = token,
-                              .name = flags.name,
-                              .directory = directory,
-                              .timeout = absl::Seconds(30)});
+  return Join(flags, token);
 }
 
 // Removes the cluster's containers and networks from this host. Volumes and data stay.
@@ -104,6 +124,20 @@ int Fail(const absl::Status& status) {
   return EXIT_FAILURE;
 }
 
+// Each of these threads may end the process, which systemd then starts again.
+void StartGuards(const AgentFlags& flags, const client::Client& client, HostAgent& agent) {
+  std::thread([&] {
+    KeepIdentity(flags, client, agent);
+    Warn("the store accepts this host again; exiting, so that the next start reconnects");
+    std::_Exit(EXIT_FAILURE);
+  }).detach();
+  std::thread([&] {
+    if (!WatchForTwin(flags, client)) return;
+    Warn("another machine runs as this host; exiting, so that the next start gives way");
+    std::_Exit(EXIT_FAILURE);
+  }).detach();
+}
+
 int RunAgent(AgentFlags flags) {
   sigset_t ends;
   sigemptyset(&ends);
@@ -115,7 +149,9 @@ int RunAgent(AgentFlags flags) {
   if (IsKnownAsRevoked(flags)) StopContainersOfRevoked(flags);
   // Names and ports work without the store.
   const bool known = client::LoadIdentity(IdentityDirectory(flags)).ok();
-  if (known) StartNetwork(flags);
+  // The tunnel of a twin would take the original's traffic.
+  const bool may_be_twin = known && MayBeTwin(flags);
+  if (known && !may_be_twin) StartNetwork(flags);
   const auto identity = ObtainIdentity(flags);
   if (known && absl::IsUnauthenticated(identity.status())) StopContainersIfRevoked(flags);
   if (!identity.ok()) return Fail(identity.status());
@@ -126,18 +162,17 @@ int RunAgent(AgentFlags flags) {
   }
   auto client = client::Client::Create({.endpoints = flags.endpoints, .tls = identity->tls});
   if (!client.ok()) return Fail(client.status());
-  if (!known) StartNetwork(flags);
+  if (const absl::Status alone = may_be_twin ? RefuseTwin(flags, **client) : absl::OkStatus();
+      !alone.ok())
+    return Fail(alone);
+  if (!known || may_be_twin) StartNetwork(flags);
   auto* const agent = new HostAgent(flags, **client, *identity);
   Info("joined", JsonObject()
                      .Text("host", flags.name)
                      .Text("role", identity->role)
                      .Text("address", agent->address()));
   if (const absl::Status status = agent->Start(); !status.ok()) return Fail(status);
-  std::thread([&flags, &client, agent] {
-    KeepIdentity(flags, **client, *agent);
-    Warn("the store accepts this host again; exiting, so that the next start reconnects");
-    std::_Exit(EXIT_FAILURE);
-  }).detach();
+  StartGuards(flags, **client, *agent);
   int signal = 0;
   sigwait(&ends, &signal);
   Info("exiting; the containers keep running", JsonObject().Int("signal", signal));

@@ -21,10 +21,10 @@ bool PathExists(const std::string& path) {
   return std::filesystem::exists(path, ignored);
 }
 
-// Creates the private key if the file is missing.
+// Creates the private key if the file is missing, or if a crash has left it empty.
 absl::StatusOr<std::string> ReadPublicKey(const std::string& file) {
   net::SystemCommands commands;
-  if (!PathExists(file)) {
+  if (!PathExists(file) || ReadFileContent(file).value_or("unreadable").empty()) {
     KEELSON_TRY_VALUE(generated, commands.Run({"wg", "genkey"}, ""));
     KEELSON_TRY(WriteFileAtomically(file, generated));
   }

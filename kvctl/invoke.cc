@@ -1,6 +1,7 @@
 #include "kvctl/invoke.h"
 
 #include <ostream>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -9,8 +10,10 @@
 #include "base/escape.h"
 #include "client/keelson/detour.h"
 #include "client/keelson/identity.h"
+#include "kvctl/access/login_advice.h"
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/settings.h"
+#include "kvctl/cli/stop.h"
 #include "kvctl/cluster_choice.h"
 #include "kvctl/members/doctor.h"
 #include "kvctl/output/text.h"
@@ -34,12 +37,45 @@ void RenewIdentity(const ParsedFlags& flags, const std::vector<std::string>& end
                    const Environment& environment) {
   const std::string directory = IdentityOf(flags);
   if (directory.empty()) return;
+  const auto former = client::LoadIdentity(directory);
   const auto identity =
       client::RenewIdentity(directory, endpoints, {.timeout = flags.Duration("dial-timeout")});
-  if (identity.ok()) return;
+  if (identity.ok()) {
+    // A renewal is rare enough for a further call.
+    if (former.ok() && former->expires != identity->expires) RefreshProfile(flags, environment);
+    return;
+  }
   *environment.err << "kvctl: the certificate in " << directory << " could not be renewed: "
                    << PlainFailure(std::string(identity.status().message())) << "\n";
 }
+
+// Renews the certificate while a command runs, since a console or a watch may outlast it.
+class IdentityRenewer {
+ public:
+  IdentityRenewer(std::string directory, std::vector<std::string> endpoints)
+      : directory_(std::move(directory)), endpoints_(std::move(endpoints)) {
+    if (!directory_.empty()) thread_ = std::thread([this] { Run(); });
+  }
+  ~IdentityRenewer() {
+    ended_.Set();
+    if (thread_.joinable()) thread_.join();
+  }
+  IdentityRenewer(const IdentityRenewer&) = delete;
+  IdentityRenewer& operator=(const IdentityRenewer&) = delete;
+
+ private:
+  // Only a due renewal asks the store. A failed one is retried, and the command reports its effect.
+  void Run() {
+    while (!ended_.Wait(absl::Seconds(5))) {
+      client::RenewIdentity(directory_, endpoints_, {.timeout = absl::Seconds(2)}).IgnoreError();
+    }
+  }
+
+  const std::string directory_;
+  const std::vector<std::string> endpoints_;
+  Event ended_;
+  std::thread thread_;
+};
 
 // The library's names of options as kvctl's.
 std::string InFlags(const std::string& message) {
@@ -85,6 +121,7 @@ ExitCode RunCommand(const Command& command, const ParsedFlags& flags,
                               "another machine, and --via none connects directly.");
   }
   if (command.asks_members) RenewIdentity(flags, *preferred, environment);
+  const IdentityRenewer renewer(command.asks_members ? IdentityOf(flags) : "", *preferred);
   const client::TlsOptions tls = command.asks_members ? TlsOf(flags) : client::TlsOptions();
   if (tls.skip_verify) {
     *environment.err

@@ -1,15 +1,45 @@
 #include "kvctl/access/login_advice.h"
 
 #include <ostream>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "kvctl/cli/addresses.h"
+#include "kvctl/cli/profile_edit.h"
+#include "kvctl/cli/settings.h"
 #include "kvctl/output/text.h"
 #include "proto/keelson/authority.pb.h"
 
 namespace keelson::kvctl {
+namespace {
+
+// Returns nothing if the endpoints need no change. A name may be that of a load balancer, and stays.
+std::optional<std::set<std::string>> RefreshedEndpoints(
+    const std::vector<std::string>& endpoints, const std::vector<client::Member>& members) {
+  std::set<std::string> present;
+  for (const client::Member& member : members) {
+    if (!member.is_learner) present.insert(member.client_urls.begin(), member.client_urls.end());
+  }
+  std::set<std::string> refreshed = present;
+  bool has_member = false;
+  bool has_former = false;
+  for (const std::string& endpoint : endpoints) {
+    const std::string address(absl::StripPrefix(endpoint, "https://"));
+    if (present.contains("https://" + address)) {
+      has_member = true;
+    } else if (address.find_first_not_of("0123456789.:") == std::string::npos) {
+      has_former = true;
+    } else {
+      refreshed.insert(endpoint);
+    }
+  }
+  return has_member && has_former ? std::optional(refreshed) : std::nullopt;
+}
+
+}  // namespace
 
 std::optional<std::string> UserOfToken(const std::string& token) {
   constexpr std::string_view kUserRole = "user:";
@@ -35,6 +65,25 @@ void WarnOfSingleEndpoint(const Invocation& invocation, const client::TlsOptions
   invocation.err() << "Warning: the profile names one member, so kvctl fails while that member is "
                       "down. To use all members, set `endpoints = "
                    << absl::StrJoin(urls, ",") << "` in it.\n";
+}
+
+void RefreshProfile(const ParsedFlags& flags, const Environment& environment) {
+  const std::string name = flags.String("profile").empty() ? "default" : flags.String("profile");
+  Settings profile = LoadProfiles(environment).value_or(Profiles()).named[name];
+  const std::vector<std::string> endpoints = SplitAddresses({profile["endpoints"]});
+  if (endpoints.size() < 2 || profile["identity"] != IdentityOf(flags)) return;
+  const auto client = client::Client::Create(
+      {.endpoints = endpoints, .timeout = flags.Duration("dial-timeout"), .tls = TlsOf(flags)});
+  if (!client.ok()) return;
+  const auto list = (*client)->cluster().List();
+  const auto refreshed = list.ok() ? RefreshedEndpoints(endpoints, list->members) : std::nullopt;
+  if (!refreshed) return;
+  const std::string text = absl::StrJoin(*refreshed, ",");
+  const absl::Status saved = SaveProfile(ProfilesPath(environment.variables), name,
+                                         {{"endpoints", text}, {"identity", profile["identity"]}});
+  *environment.err << "kvctl: the store's members have changed; "
+                   << (saved.ok() ? "your profile now has" : "set in your profile")
+                   << " `endpoints = " << Escaped(text) << "`\n";
 }
 
 }  // namespace keelson::kvctl

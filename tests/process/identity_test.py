@@ -3,6 +3,7 @@
 Also runs the ten commands of docs/security/tls.md as they are printed.
 """
 
+import os
 import re
 import subprocess
 import sys
@@ -84,6 +85,43 @@ class IdentityTest(TlsMembers):
             ["openssl", "x509", "-checkend", "0", "-noout", "-in", "h1/cert.pem"], cwd=self.dir,
             capture_output=True).returncode == 1)
         self.kvctl(f"--endpoints={self.endpoints('https', ['m2', 'm3'])}", "--identity=h1", "put", "a", "1")
+
+    def test_a_command_that_outlasts_its_certificate_renews_it(self) -> None:
+        self.start_all("12s")
+        certificate = self.dir / ".config/keelson/default/cert.pem"
+        watch = subprocess.Popen(
+            [self.binaries / "kvctl", *TIMEOUTS, "watch", "a", "--rev=1"], env={"HOME": str(self.dir)},
+            stdout=subprocess.PIPE)
+        assert watch.stdout is not None
+        self.addCleanup(watch.stdout.close)
+        self.addCleanup(watch.wait)
+        self.addCleanup(watch.kill)
+        self.kvctl("put", "a", "1")
+        self.assertEqual(watch.stdout.readline(), b"PUT\n")
+        first = certificate.read_text()
+        self.wait("the watch has renewed it", lambda: certificate.read_text() != first)
+
+    def test_a_renewal_replaces_a_former_member_in_the_profile(self) -> None:
+        self.start_all("12s")
+        profile = self.dir / ".config/keelson/kvctl.conf"
+        last = self.endpoints("https", ["m3"])
+        former = f"https://127.0.0.1:{self.peers['m3']}"  # No member serves clients there.
+        profile.write_text(profile.read_text().replace(last, former))
+        self.wait("the profile has the member",
+                  lambda: self.run_kvctl(*TIMEOUTS, "get", "a") and last in profile.read_text())
+        self.assertNotIn(former, profile.read_text())
+        self.kvctl("put", "a", "1")
+
+    def test_a_renewal_keeps_the_owner_and_the_mode_of_the_files(self) -> None:
+        self.start_all("1h")
+        self.join("h1")
+        owner = os.getuid() or 12345
+        files = [self.dir / "h1/cert.pem", self.dir / "h1/ca.pem"]
+        for file in files:
+            os.chown(file, owner, -1)
+            file.chmod(0o640)
+        self.kvctl("--identity=h1", "identity", "renew")
+        self.assertEqual({(file.stat().st_uid, file.stat().st_mode & 0o777) for file in files}, {(owner, 0o640)})
 
     def test_who_is_revoked_is_cut_off(self) -> None:
         self.start_all("1h")

@@ -126,6 +126,21 @@ std::string ServicesJson(const model::Release* release, const model::AppView& ap
   });
 }
 
+// The services that name `service` in depends_on, directly or through others.
+std::string DependentsJson(const model::ClusterView& view, const model::ServiceId& service) {
+  const model::Release* const release = model::ActiveRelease(view, service.app);
+  if (release == nullptr) return "[]";
+  std::set<std::string> found;
+  for (std::vector<std::string> pending = {service.name}; !pending.empty();) {
+    const std::string needed = std::move(pending.back());
+    pending.pop_back();
+    for (const auto& [name, spec] : release->application.services) {
+      if (spec->depends_on.contains(needed) && found.insert(name).second) pending.push_back(name);
+    }
+  }
+  return JsonList(found, [](const std::string& name) { return JsonString(name); });
+}
+
 std::string ReleasesJson(const model::AppView& app) {
   const auto status = app.status.value_or(model::RolloutStatus());
   return JsonList(app.releases, [&status](const auto& entry) {
@@ -197,6 +212,7 @@ Result HostLossCall(Call& call) {
     JsonObject object;
     successor.ok() ? object.Text("host", *successor)
                    : object.Text("obstacle", std::string(successor.status().message()));
+    object.Raw("dependents", DependentsJson(snapshot.view, service));
     services.Raw(service.ToString(), object.Done());
   }
   return JsonObject().Raw("services", services.Done());

@@ -59,11 +59,12 @@ function lossTable(host, services = []) {
   if (services.length === 0) return empty("Every service that is ready here also has a ready container on another host.");
   const forecast = use("host-loss", { host: host.name }, 5000);
   const row = (name) => {
-    const { host: next, obstacle } = forecast.data?.services[name] ?? {};
-    if (obstacle) return [name, badge("bad", "stays down"), `The scheduler would report: ${obstacle}`];
-    return [name, badge("warning", next ? "restarts" : "stops"), next && ["The scheduler would start it on ", hostLink(next), "."]];
+    const { host: next, obstacle, dependents = [] } = forecast.data?.services[name] ?? {};
+    const affected = dependents.join(", ");
+    if (obstacle) return [name, badge("bad", "stays down"), `The scheduler would report: ${obstacle}`, affected];
+    return [name, badge("warning", next ? "restarts" : "stops"), next && ["The scheduler would start it on ", hostLink(next), "."], affected];
   };
-  return [table(["Service", "Effect", "Details"], services.map(row)), loaded(forecast, () => null)];
+  return [table(["Service", "Effect", "Details", "Needed by"], services.map(row)), loaded(forecast, () => null)];
 }
 
 export function hostPage(cluster, name) {

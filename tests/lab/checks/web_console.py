@@ -160,6 +160,7 @@ def lost_host(lab: Lab, _: int) -> str:
         page.inspect("overview")
         page.click("h3")
         page.sees("stays down")
+        page.sees("cache, web")
         page.inspect("host")
         page.click("Overview")
         lab["h3"].power_off()

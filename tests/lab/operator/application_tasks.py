@@ -7,17 +7,20 @@ from lab.commands import require
 from lab.host import REGISTRY
 from lab.operator.applications import REPLICAS
 from lab.operator.tasks import Request, Turn, task
+from lab.operator.world import eventually
 
 
 def serves(turn: Turn, replicas: int = REPLICAS) -> None:
-    """Every host serves the release of the file from all replicas, and reaches the database."""
+    """Every host serves only the release of the file, reaches the database, and soon uses all replicas."""
     application = turn.application
     for host in turn.world.usable_hosts():
-        found = turn.world.request(host, application.domain, f"/about?[1-{4 * replicas}]")
-        releases, names = {one["release"] for one in found}, {one["hostname"] for one in found}
+        def sample(field: str) -> set[str]:
+            return {one[field] for one in turn.world.request(host, application.domain, f"/about?[1-{4 * replicas}]")}
+
+        releases = sample("release")
         require(releases == {application.release}, f"{host.name} serves {releases}, not {application.release}")
-        require(len(names) == replicas, f"{host.name} leads to {len(names)} replicas, not to {replicas}")
         turn.world.request(host, application.domain, "/ticks")
+        eventually(lambda: require(len(sample("hostname")) == replicas, f"{host.name} does not use {replicas} replicas"), 5)
 
 
 def has(turn: Turn, service: str, count: int, state: str = "running") -> None:
@@ -144,36 +147,29 @@ def copy_a_file(turn: Turn) -> Iterator[Request]:
 
 
 @task()
-def another_domain(turn: Turn) -> Iterator[Request]:
-    application, domain = turn.application, f"www{turn.random.randrange(3)}.{turn.application.domain}"
-    turn.world.point(domain)
-    application.further_domains = [domain]
-    application.save()
-    yield Request("up", lambda: [turn.world.request(host, domain, "/about") for host in turn.world.usable_hosts()])
-    application.further_domains = []
+def copy_into_a_container(turn: Turn) -> Iterator[Request]:
+    file = turn.world.site.directory / turn.label
+    file.write_text(turn.label)
+    yield Request(f"cp {file} db:/tmp/note")
+
+
+@task()
+def background_job(turn: Turn) -> Iterator[Request]:
+    """The container of `run` mounts the volume, and stays while the database is replaced."""
+    name = f"job-{turn.label}"
+    yield Request(f"run --detach --name {name} --entrypoint sleep db 600", may_fail=True)
+    turn.application.db_release = turn.label
     yield up(turn)
+    for one in turn.world.json("ps", "-p", turn.application.name)["containers"]:
+        if one["service"].startswith("db-run-"):
+            yield Request(f"rm {one['service']}")
 
 
 @task()
-def renew_a_certificate(turn: Turn) -> Iterator[Request]:
-    def serials() -> set[str]:
-        return {turn.world.user.sh(f"openssl s_client -connect {host.address}:443 -servername {turn.application.domain}"
-                                   " </dev/null | openssl x509 -noout -serial", check=False).stdout
-                for host in turn.world.usable_hosts()}
-
-    former = serials() - {""}
-    yield Request(f"cert renew {turn.application.domain}",
-                  lambda: require(not former & serials(), "a host still serves the former certificate"))
-
-
-@task()
-def register_a_service(turn: Turn) -> Iterator[Request]:
-    name, address = f"outside-{turn.label}", turn.world.user.address
-
-    def resolves(expected: list[str]) -> None:
-        found = turn.world.request(turn.world.usable_hosts()[0], turn.application.domain,
-                                   f"/resolve/{name}.service.keelson?[1-{REPLICAS}]")
-        require(found == [expected] * REPLICAS, f"the containers resolve {name} to {found}")
-
-    yield Request(f"service register {name} {address}:8000", lambda: resolves([address]))
-    yield Request(f"service deregister {name} {address}:8000", lambda: resolves([]))
+def pull_and_create(turn: Turn) -> Iterator[Request]:
+    turn.application.release = turn.label
+    turn.application.save()
+    yield Request("pull")
+    with turn.world.planned_outage(turn.application):
+        yield Request("create")
+        yield Request("start", lambda: serves(turn))

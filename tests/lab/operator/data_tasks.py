@@ -31,6 +31,30 @@ def move(turn: Turn) -> Iterator[Request]:
     yield Request(f"volume move {turn.application.volume} {target}", lambda: runs_on(turn, target))
 
 
+@task(2)
+def cancel_a_move(turn: Turn) -> Iterator[Request]:
+    """The move may end first, and then keeps both copies."""
+    world, volume = turn.world, turn.application.volume
+    yield Request(f"volume move {volume} {turn.any_host(but=host_of_data(turn))} --detach --keep-old", may_fail=True)
+    time.sleep(turn.random.uniform(0, 5))
+    yield Request(f"volume cancel {volume}", may_fail=True)
+    yield up(turn)
+    for host in [one["host"] for one in world.json("volume", "ls")["volumes"]
+                 if one["volume"] == volume and one["state"] == "outdated"]:
+        yield Request(f"volume rm {volume} --host {host}", lambda: serves(turn))
+
+
+@task(0.5, slow=True, alone=True)
+def second_target(turn: Turn) -> Iterator[Request]:
+    location, *flags = turn.world.sftp
+
+    def is_listed(expected: bool) -> None:
+        require(("second" in turn.world.ask("backup-target", "ls").stdout) == expected, "`backup-target ls` disagrees")
+
+    yield Request(f"backup-target add second {location}/second {' '.join(flags)}", lambda: is_listed(True))
+    yield Request("backup-target rm second", lambda: is_listed(False))
+
+
 @task(2, slow=True)
 def back_up_and_restore(turn: Turn) -> Iterator[Request]:
     """The writes from the beginning of the backup to the end of the restore may be lost, and no others."""

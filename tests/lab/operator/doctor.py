@@ -9,7 +9,7 @@ from typing import Any
 
 from lab.commands import Failure, require, say
 from lab.operator.clients import APPLICATIONS, CLIENTS
-from lab.operator.ledgers import SECOND, Span
+from lab.operator.ledgers import SECOND, Span, clock
 from lab.operator.world import World
 from lab.problems.walk import ADVISED_COMMAND
 
@@ -74,7 +74,7 @@ class Doctor:
         self.heal(lambda one: one["kind"] in OF_MACHINES)
 
     def _follow(self, problem: Problem) -> None:
-        say(f"doctor: {describe([problem])}")
+        say(f"{clock(time.time_ns())}   doctor: {describe([problem])}")
         for command in ADVISED_COMMAND.findall(problem.get("advice", ""))[:1]:
             concerned = [one for one in self._world.applications if one.name in json.dumps(problem)]
             done = self._world.kvctl(*shlex.split(command)[1:], directory=concerned[0].directory if concerned else None)
@@ -115,4 +115,4 @@ def name_of(problem: Problem) -> tuple[str, str]:
 
 
 def describe(problems: list[Problem]) -> str:
-    return "\n".join(json.dumps(one)[:900] for one in problems)
+    return "\n".join(f"{one['kind']}, {one.get('subject')}: {one.get('evidence')}. {one.get('advice')}" for one in problems)

@@ -91,6 +91,16 @@ def killed_program(world: World, chance: random.Random) -> Iterator[str]:
     yield f"{unit} was killed on {host.name}, with {who} processes"
 
 
+def work_by_hand(world: World, chance: random.Random) -> Iterator[str]:
+    """Somebody who does not know of Keelson tidies up a host."""
+    host, line = chance.choice(world.hosts), chance.choice([
+        "docker system prune --all --force", "docker ps --quiet | xargs docker rm --force",
+        "docker ps --quiet | xargs docker stop", "systemctl restart nftables; systemctl restart docker"])
+    world.disturbance.affected = {host.name}
+    host.run("sh", "-c", line, check=False, timeout=300)
+    yield f"`{line}` ran on {host.name}"
+
+
 FAULTS: dict[Fault, float] = {power_loss: 4, reboot: 1, partition: 3, full_disk: 2, slow_dns: 1, hanging_server: 1,
-                              package_update: 1, killed_program: 2}
-BRIEF = (package_update, killed_program)  # They have nothing that lasts.
+                              package_update: 1, killed_program: 2, work_by_hand: 2}
+BRIEF = (package_update, killed_program, work_by_hand)  # They have nothing that lasts.

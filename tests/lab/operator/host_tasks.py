@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from lab.commands import require, wait_until
-from lab.operator.ledgers import Span
+from lab.operator.clients import PROTOCOLS
+from lab.operator.ledgers import SECOND, Span
 from lab.operator.tasks import Request, Turn, task
 from lab.operator.world import World
 from lab.scenarios.setup_by_hand import PROGRAMS, repack
@@ -81,23 +82,31 @@ def borrow_a_machine(turn: Turn) -> Iterator[Request]:
     yield Request(f"node rm {machine.name}", lambda: is_listed(False))
 
 
-@task(0.7, alone=True, slow=True, is_a_fault=True)
-def lose_a_machine(turn: Turn) -> Iterator[Request]:
-    """Follows docs/operations/emergencies.md. The machine returns with an empty disk."""
-    world, host, began = turn.world, turn.random.choice(turn.world.hosts), time.time_ns()
+@task(1, alone=True, slow=True, is_a_fault=True)
+def lose_machines(turn: Turn) -> Iterator[Request]:
+    """Follows docs/operations/emergencies.md. The machines return with empty disks."""
+    world, lost = turn.world, turn.random.sample(turn.world.hosts, turn.random.choice([1, 1, 2]))
+    names, began = {host.name for host in lost}, time.time_ns()
     yield Request("cluster backup")
-    damaged = [one for one in world.applications if host.name in world.containers(one, "db").values()]
-    world.disturbance.affected = {host.name}
-    host.lose_power()
-    wait_until(f"{host.name} is lost", lambda: any(
-        one["status"] == "lost" for one in world.json("node", "ls")["nodes"]), 120, 2)
+    damaged = [one for one in world.applications if names & set(world.containers(one, "db").values())]
+    world.disturbance.affected, losing = names, time.time_ns()
+    for host in lost:
+        host.lose_power()
+    if len(lost) > 1:
+        for name in PROTOCOLS:  # The remaining member may lack the last writes.
+            world.ledgers[name].given_up.append(Span(losing - SECOND, time.time_ns()))
+        yield Request(f"cluster restore-quorum --yes --fenced {','.join(sorted(names))}")
+    wait_until("the machines are lost", lambda: all(
+        one["status"] == "lost" for one in world.json("node", "ls")["nodes"] if one["name"] in names), 120, 2)
     for one in damaged:
         yield Request(f"volume restore -p {one.name} -f ../{one.name}/compose.yaml {one.volume}")
         world.ledgers[one.name].given_up.append(Span(began, time.time_ns()))
-    world.site.install_system(host)
+    for host in lost:
+        world.site.install_system(host)
     world.disturbance.affected = set()
-    yield Request(f"node add {host.login} --packages {world.packages}", world.await_hosts)
-    world.shorten_lifetimes(host)
+    yield Request(f"node add {' '.join(host.login for host in lost)} --packages {world.packages}", world.await_hosts)
+    for host in lost:
+        world.shorten_lifetimes(host)
 
 
 def version_of(packages: Path) -> str:

@@ -1,13 +1,14 @@
 """Draws the steps of a run, and applies the rules after each one."""
 
+import itertools
 import random
 import time
 import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from lab.commands import Failure, say
-from lab.operator import application_tasks, data_tasks, host_tasks, store_tasks  # noqa: F401 - They fill TASKS.
+from lab.operator import application_tasks, data_tasks, edge_tasks, host_tasks, store_tasks  # noqa: F401 (They declare tasks.)
 from lab.operator.applications import Application
 from lab.operator.doctor import Doctor
 from lab.operator.faults import BRIEF, FAULTS
@@ -92,31 +93,34 @@ class Run:
             application_tasks.serves(turn)
 
     def _fault(self, chance: random.Random, label: str) -> None:
-        """The task begins shortly before the fault, or when the cluster has noticed it."""
+        """The first task begins shortly before the fault, or after it. Further ones follow while it lasts."""
         (fault,) = chance.choices(list(FAULTS), list(FAULTS.values()))
-        seconds = 0 if fault in BRIEF else chance.choice(FAULT_SECONDS[:3] if self._quick else FAULT_SECONDS)
-        head_start = -30 if seconds > 30 and chance.random() < 0.5 else chance.uniform(0, 4)
-        steps, disturbance = fault(self._world, random.Random(chance.random())), self._world.disturbance
-        perform = self._prepare(chance, label, self._draw_task(chance, lambda one: not one.is_a_fault),
-                                chance.choice(self._world.applications))
+        seconds = 10 if fault in BRIEF else chance.choice(FAULT_SECONDS[:3] if self._quick else FAULT_SECONDS)
+        head_start = chance.uniform(0, 4) if chance.random() < 0.6 else -chance.uniform(0, min(seconds, 40))
+        steps, end = fault(self._world, random.Random(chance.random())), time.monotonic() + seconds
 
-        def disturb() -> None:
-            try:
-                began = time.time_ns()
-                self._note(label, f"{next(steps)}, for {seconds} s")
-                disturbance.begin()
-                time.sleep(seconds)
-                disturbance.end()
-                if not self._world.machines_that_are_on():
-                    self._world.blackouts.append(Span(began, time.time_ns()))
-                next(steps, None)
-                self.doctor.heal_machines()
-            finally:
-                disturbance.recover()
-                say(f"{clock(time.time_ns())}   the machines have recovered")
+        def work() -> None:
+            for count in itertools.takewhile(lambda count: count == 1 or time.monotonic() < end, itertools.count(1)):
+                self._prepare(chance, f"{label}-{count}", self._draw_task(chance, lambda one: not one.is_a_fault),
+                              chance.choice(self._world.applications))()
 
-        disturbance.announce()
-        together([delayed(head_start, disturb), delayed(-head_start, perform)])
+        self._world.disturbance.announce()
+        together([delayed(head_start, lambda: self._disturb(label, steps, seconds)), delayed(-head_start, work)])
+
+    def _disturb(self, label: str, fault: Iterator[str], seconds: int) -> None:
+        disturbance, began = self._world.disturbance, time.time_ns()
+        try:
+            self._note(label, f"{next(fault)}, for {seconds} s")
+            disturbance.begin()
+            time.sleep(seconds)
+            disturbance.end()
+            if not any(host.is_on for host in self._world.hosts):
+                self._world.blackouts.append(Span(began, time.time_ns()))
+            next(fault, None)
+            self.doctor.heal_machines()
+        finally:
+            disturbance.recover()
+            say(f"{clock(time.time_ns())}   the machines have recovered")
 
     def _restore(self, applications: Sequence[Application]) -> None:
         for host in self._world.hosts:

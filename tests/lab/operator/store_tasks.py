@@ -89,7 +89,8 @@ def admit_a_colleague(turn: Turn) -> Iterator[Request]:
     yield Request(f"role grant-app {name} {application} look")
     yield Request(f"user add {name} --no-password", lambda: is_listed("user", True))
     yield Request(f"user grant-role {name} {name}")
-    world.log_in(f"user:{name}", "--directory", f"/root/{name}")
+    yield Request(f"login --endpoints {world.endpoints} --token-file - --directory /root/{name}",
+                  stdin=world.ask("token", "create", "--role", f"user:{name}", "--ttl", "8m").stdout)
     yield Request(f"user passwd {clients.USER} --interactive=false", lambda: may_look(True), stdin=clients.PASSWORD)
     yield Request(f"role revoke-app {name} {application}", lambda: may_look(False))
     yield Request(f"identity revoke {name}", lambda: may_look(False))
@@ -97,8 +98,26 @@ def admit_a_colleague(turn: Turn) -> Iterator[Request]:
     yield Request(f"role delete {name}", lambda: is_listed("role", False))
 
 
+@task(0.5, alone=True)
+def distrust_the_ca(turn: Turn) -> Iterator[Request]:
+    """The clients' timer renews their certificate within a minute."""
+    with turn.world.planned_outage(*clients.PROTOCOLS):
+        yield Request("ca rotate --distrust-former", turn.world.await_hosts)
+        yield Request(f"--endpoints {turn.world.endpoints} --identity {clients.IDENTITY} identity renew")
+
+
+@task(0.5, alone=True)
+def switch_permissions_off(turn: Turn) -> Iterator[Request]:
+    def is_enabled(expected: bool) -> None:
+        require(bool(turn.world.json("auth", "status").get("enabled")) == expected, "`auth status` disagrees")
+
+    with turn.world.planned_outage(*clients.PROTOCOLS):
+        yield Request("auth disable", lambda: is_enabled(False))
+        yield Request("auth enable", lambda: is_enabled(True))
+
+
 @task(0.5)
-def test_the_webhook(turn: Turn) -> Iterator[Request]:
-    began = time.time()
-    yield Request("webhook test ops", lambda: require(
-        any(one["alert"] == "test" and one["seconds"] >= began for one in turn.world.alerts()), "no message has come"))
+def lease_a_key(turn: Turn) -> Iterator[Request]:
+    lease, key = turn.world.ask("lease", "grant", "900").stdout.split()[1], f"/leased/{turn.label}/key"
+    yield Request(f"put {key} held --lease {lease}", lambda: has_value(turn.world, key, "held"))
+    yield Request(f"lease revoke {lease}", lambda: has_value(turn.world, key, ""))

@@ -14,6 +14,7 @@ class Request:
     holds: Callable[[], object] = lambda: None  # checks the effect from outside, and raises Failure
     refused: bool = False  # The command must fail. `holds` then checks that it has done no harm.
     stdin: str = ""
+    may_fail: bool = False  # It races with the cluster's own work.
 
 
 @dataclass(frozen=True)

@@ -44,6 +44,8 @@ class Typist:
     def _request(self, request: Request, mistake: str, seconds: float) -> None:
         began = time.monotonic()
         done = self.type(request.line, request.stdin, seconds if mistake == "ctrl-c" else None)
+        if request.may_fail:
+            return
         if request.refused:
             require(done.returncode != 0, f"FALSE SUCCESS of {report(request.line, done)}")
         elif done.returncode != 0:

@@ -22,6 +22,7 @@ from lab.registry import start_registry
 from lab.web import TRUSTED, Pebble
 
 RECEIVER_PORT = 8000
+RECEIVER = f"http://{USER_ADDRESS}:{RECEIVER_PORT}/record"
 CERTIFICATE_SECONDS = 480  # of the cluster's CA and of the public one
 MEMBER_SETTINGS = f"""\
 auto-compaction-retention: 3m
@@ -67,8 +68,9 @@ class World:
         self.site.kvctl("ca", "rotate", "--distrust-former")  # Everybody gets a short certificate.
         self.await_hosts()
         self.site.kvctl("ingress", "set", *self.ca.FLAGS)
-        self.user.run("kvctl", "webhook", "add", "ops", stdin=f"http://{USER_ADDRESS}:{RECEIVER_PORT}/record")
-        self.site.kvctl("backup-target", "add", "nas", *backup_targets.start_sftp(self.user))
+        self.user.run("kvctl", "webhook", "add", "ops", stdin=RECEIVER)
+        self.sftp = backup_targets.start_sftp(self.user)
+        self.site.kvctl("backup-target", "add", "nas", *self.sftp)
         self.site.kvctl("backup-target", "default", "nas")
 
     def shorten_lifetimes(self, host: MachineWithDisk) -> None:
@@ -82,13 +84,13 @@ class World:
         for line in ("role add ledgers", "role grant-permission ledgers readwrite /ledger/ --prefix",
                      f"user add {clients.USER} --interactive=false", f"user grant-role {clients.USER} ledgers"):
             self.user.run("kvctl", *line.split(), stdin=clients.PASSWORD)
-        self.log_in(f"user:{clients.USER}", "--directory", clients.IDENTITY)
-        self.log_in("admin", "--context", "ann", "--name", "ann")
+        self._log_in(f"user:{clients.USER}", "--directory", clients.IDENTITY)
+        self._log_in("admin", "--context", "ann", "--name", "ann")
         # The manual advises a timer for programs that read their certificate from files.
         self.user.start("renewals", "sh", "-c", f"while sleep {CERTIFICATE_SECONDS // 8}; do kvctl --endpoints "
                         f"{self.endpoints} --identity {clients.IDENTITY} identity renew; done")
 
-    def log_in(self, role: str, *flags: str) -> None:
+    def _log_in(self, role: str, *flags: str) -> None:
         token = self.ask("token", "create", "--role", role, "--ttl", "1m").stdout
         self.user.run("kvctl", "login", "--endpoints", self.endpoints, "--token-file", "-", *flags, stdin=token)
 
@@ -156,7 +158,8 @@ class World:
     def containers(self, application: Application, service: str, state: str = "running") -> dict[str, str]:
         """Returns the host of each container, by its id, as the engines report it."""
         filters = (f"label=com.docker.compose.project={application.name}",
-                   f"label=com.docker.compose.service={service}", f"status={state}")
+                   f"label=com.docker.compose.service={service}", "label=com.docker.compose.oneoff=False",
+                   f"status={state}")
         return {container: host.name for host in self.machines_that_are_on()
                 if host.name not in self.disturbance.affected and host.path("/usr/bin/docker").exists()
                 for container in host.docker("ps", "--quiet", *(f"--filter={one}" for one in filters)).split()}
@@ -176,12 +179,14 @@ class World:
         return directory
 
     @contextlib.contextmanager
-    def planned_outage(self, application: Application) -> Iterator[None]:
+    def planned_outage(self, *subjects: Application | str) -> Iterator[None]:
+        """A subject is an application, or the name of a protocol's client."""
         begin = time.time_ns()
         try:
             yield
         finally:
-            self.planned[application.name].append(Span(begin, time.time_ns()))
+            for one in subjects:
+                self.planned[one if isinstance(one, str) else one.name].append(Span(begin, time.time_ns()))
 
 
 def eventually(check: Callable[[], object], seconds: float) -> None:

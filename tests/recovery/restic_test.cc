@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <sys/xattr.h>
 
+#include <chrono>
 #include <filesystem>
 #include <fstream>
 
@@ -76,6 +77,25 @@ TEST_F(ResticTest, FilesAndTagsWithOddNamesComeBack) {
   EXPECT_EQ(ReadFileContent(At("out/-a[1]/file")).value_or(""), "text");
   EXPECT_FALSE(fs::exists(At("out/other")));
   EXPECT_EQ(repository_.Restore("0123abcd", At("out")).code(), Code::kNotFound);
+}
+
+TEST_F(ResticTest, ARestoreDoesNotKeepRetryingALostFile) {
+  const std::string id = SaveFile(repository_);
+  fs::remove_all(At("repository/data"));
+  fs::create_directory(At("repository/data"));
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(25);
+  const auto is_late = [end] { return std::chrono::steady_clock::now() > end; };
+  const absl::Status status =
+      repository_.Restore(id, At("out"), std::nullopt, {.cancelled = is_late});
+  EXPECT_EQ(status.code(), Code::kDataLoss) << status;
+}
+
+TEST_F(ResticTest, AFullDiskOfTheHostIsNotBlamedOnTheTarget) {
+  Scripted("echo 'mkdir /host/cache/1: no space left on device' >&2; exit 1");
+  const Repository cached(AccessAt(At("repository")),
+                          {.cache_directory = "/host/cache", .program = At("script")});
+  const absl::Status status = cached.Snapshots({}).status();
+  EXPECT_TRUE(std::string(status.message()).starts_with("the host's disk")) << status;
 }
 
 TEST_F(ResticTest, AStreamComesBackUntilItIsRemoved) {

@@ -84,7 +84,19 @@ class Execution {
   absl::Status Explain(int exit_code) const {
     std::string from_ssh(4096, '\0');
     from_ssh.resize(std::max<ssize_t>(pread(ssh_log_, from_ssh.data(), from_ssh.size(), 0), 0));
-    return Diagnose(access_.location, exit_code, from_ssh + "\n" + messages_);
+    return FailureFor(exit_code, from_ssh + "\n" + messages_);
+  }
+
+  // restic's words are the same for a full target and for a full disk of the host.
+  absl::Status FailureFor(int exit_code, const std::string& messages) const {
+    absl::Status status;
+    if (options_.cache_directory) status = FindFullDirectory(*options_.cache_directory, messages);
+    for (const std::string& word : command_.words) {
+      if (word.starts_with("--target="))
+        status.Update(FindFullDirectory(word.substr(word.find('=') + 1), messages));
+    }
+    status.Update(Diagnose(access_.location, exit_code, messages));
+    return status;
   }
 
   // Returns the path of a file in memory. It names this process, since ssh closes what it inherits.
@@ -183,7 +195,9 @@ class Execution {
     if (messages_.size() > 2 * kKept) messages_.erase(kKept, messages_.size() - 2 * kKept);
     // Each delay is half as long again as the last one, so all of them add up to three times that.
     const bool is_out = 3 * LongestRetryDelay(part) > control_.max_outage;
-    if (is_out || IsRetryingInVain(part)) status_.Update(Diagnose(access_.location, 1, messages_));
+    // A restore of 0.14 would retry each lost file for most of a minute, and then fail anyway.
+    const bool is_lost = command_.report_writes && IsRetryingLostPack(part);
+    if (is_out || is_lost || IsRetryingInVain(part)) status_.Update(FailureFor(1, messages_));
   }
 
   // restic 0.14 waits for ever for a server that accepts connections and then says nothing.

@@ -126,6 +126,15 @@ absl::Status Diagnose(const Location& location, int exit_code, std::string_view 
                    lines.empty() ? "" : Quote(fatal != lines.end() ? *fatal : lines.front())));
 }
 
+absl::Status FindFullDirectory(const std::string& directory, std::string_view messages) {
+  for (const std::string& line : LinesOf(messages)) {
+    if (!absl::StrContains(line, directory) || !absl::StrContains(line, "no space left")) continue;
+    return absl::ResourceExhaustedError("the host's disk has no space left for " + directory +
+                                        "; free some there" + Quote(line));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status FindSkippedSnapshot(const Location& location, std::string_view messages) {
   for (const std::string& line : LinesOf(messages)) {
     if (!absl::StrContains(line, "load snapshot")) continue;
@@ -156,6 +165,15 @@ absl::Duration LongestRetryDelay(std::string_view messages) {
       longest = std::max(longest, delay);
   }
   return longest;
+}
+
+bool IsRetryingLostPack(std::string_view messages) {
+  constexpr Cause kAbsent = {"no such file|does not exist|404 not found", Code::kDataLoss, ""};
+  const std::vector<std::string> lines = LinesOf(messages);
+  return std::any_of(lines.begin(), lines.end(), [&kAbsent](const std::string& line) {
+    return absl::StrContains(line, "Load(<data/") && Shows(line, kAbsent) &&
+           LongestRetryDelay(line) >= absl::Seconds(1);
+  });
 }
 
 bool IsRetryingInVain(std::string_view messages) {

@@ -25,4 +25,10 @@ absl::Duration LongestRetryDelay(std::string_view messages);
 // Whether a running restic has reported a failure that it would retry in vain, for many minutes.
 bool IsRetryingInVain(std::string_view messages);
 
+// An error if restic could not write below that directory of the host for lack of space.
+absl::Status FindFullDirectory(const std::string& directory, std::string_view messages);
+
+// Whether restic has repeatedly asked for a file of data that the target does not have.
+bool IsRetryingLostPack(std::string_view messages);
+
 }  // namespace keelson::restic

@@ -17,8 +17,8 @@ void Collect(const absl::Status& status, std::vector<std::string>& problems) {
   if (!status.ok()) problems.emplace_back(ToStd(status.message()));
 }
 
-// A VPN or source routing may consult a table with a default route before the main one, as Tailscale
-// does for an exit node. This rule comes earlier, and accepts only routes to parts of the range.
+// A VPN may consult a table with a default route before the main one, as Tailscale does for an exit
+// node. This rule comes earlier, and accepts only routes to parts of the range.
 constexpr char kRulePriority[] = "1205";
 
 std::vector<std::string> AddRoutingRule(const Subnet& range) {

@@ -6,7 +6,6 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/routes/certificates.h"
 #include "cluster/model/codec.h"
-#include "cluster/web/x509.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/edge_output.h"
 #include "kvctl/cli/text_input.h"
@@ -76,10 +75,8 @@ ExitCode RunCertAdd(Invocation& invocation) {
         absl::StrCat(absl::StrJoin(invocation.arguments(), ", "), ": ", names.status().message()));
   }
   if (!names.ok()) return invocation.Report(names.status());
-  if (const auto bundle = web::ReadBundle(pem); bundle.ok() && bundle->lacks_issuer) {
-    invocation.err() << "warning: the files have no intermediate certificate, so only clients that "
-                     << "trust \"" << bundle->issuer << "\" itself accept this one\n";
-  }
+  if (const auto warning = control::WarningOfChain(pem))
+    invocation.err() << "warning: " << *warning << "\n";
   return ShowOutcome(invocation, absl::OkStatus(),
                      "The certificate is stored for " + absl::StrJoin(*names, ", ") + ".");
 }

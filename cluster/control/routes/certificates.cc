@@ -81,6 +81,13 @@ Future<std::vector<std::string>> AddCertificate(const Context& context, std::str
   co_return std::move(names);
 }
 
+std::optional<std::string> WarningOfChain(const std::string& pem) {
+  const auto bundle = web::ReadBundle(pem);
+  if (!bundle.ok() || !bundle->lacks_issuer) return std::nullopt;
+  return absl::StrCat("the files have no intermediate certificate, so only clients that trust \"",
+                      bundle->issuer, "\" itself accept this one");
+}
+
 Future<Done> RemoveCertificate(const Context& context, std::string name) {
   KEELSON_AWAIT_VALUE(result, context.client.kv().DeleteAsync(client::KeyRange::Key(
                                   model::KeyFor<model::Certificate>({name}))));

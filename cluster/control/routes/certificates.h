@@ -12,6 +12,8 @@ namespace keelson::control {
 
 // Stores a chain with its key under each of its names, and yields those.
 Future<std::vector<std::string>> AddCertificate(const Context& context, std::string pem);
+// For a certificate that AddCertificate accepts, although some clients may refuse its chain.
+std::optional<std::string> WarningOfChain(const std::string& pem);
 // A name that a route has then gets an automatic one.
 Future<Done> RemoveCertificate(const Context& context, std::string name);
 // Asks for an attempt now, and waits for its result.

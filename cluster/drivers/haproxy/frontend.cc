@@ -102,8 +102,8 @@ constexpr char kForwarding[] = R"(  http-request del-header x-forwarded -m beg
   default_backend unknown
 )";
 
-// A failed gRPC call has the status 200, so HAProxy's own counters miss it. These are the codes that
-// stand for 5xx. HAProxy cannot read a code that follows the response's headers as a trailer.
+// A failed gRPC call has the status 200, so HAProxy's own counters miss it. These codes stand for
+// 5xx. HAProxy cannot read a code that follows the response's headers as a trailer.
 constexpr char kGrpcFailureTable[] =
     "backend grpc_failures\n  stick-table type string len 96 size 100k expire 1h store conn_cnt\n";
 constexpr char kCountGrpcFailures[] =

@@ -115,13 +115,15 @@ TEST_F(DeployTest, ASecondDeploymentOfTheSameReleaseStandsForTheFirstButAStopDoe
 
 TEST_F(DeployTest, AWaitForAnUnplaceableServiceReportsTheReasonAndCanBeCancelled) {
   const compose::Package picky =
-      Shop(R"("web":{"deploy":{"placement":{"constraints":["node.labels.a == b"]}},)"
+      Shop(R"("web":{"deploy":{"replicas":3,"placement":{"max_replicas_per_node":1}},)"
            R"("image":"good:1"})");
   auto wait = WaitForRollout(context_, Value(Deploy(context_, {.package = picky})));
-  RunUntil([this] { return !Reported<ServiceWaiting>().empty(); });
+  RunUntil([this] {
+    const auto reported = Reported<ServiceWaiting>();
+    return !reported.empty() && reported.back().reason.ends_with("of them already");
+  });
   wait.Cancel();
   EXPECT_TRUE(absl::IsCancelled(Await(std::move(wait)).status()));
-  EXPECT_THAT(Reported<ServiceWaiting>().at(0).reason, HasSubstr("node.labels.a"));
   EXPECT_NE(Stored(kDesiredKey), "none");
 }
 

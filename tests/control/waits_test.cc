@@ -37,6 +37,31 @@ TEST_F(WaitTest, WithoutAgentsTheWaitForARemovalEnds) {
   EXPECT_TRUE(absl::IsUnavailable(Await(WaitForRemoval(context_, shop_)).status()));
 }
 
+TEST_F(WaitTest, AConstraintThatNoHostMeetsEndsTheWaitButNotTheRollout) {
+  const compose::Package picky =
+      Shop(R"("web":{"image":"good:1",)"
+           R"("deploy":{"placement":{"constraints":["node.hostname == h3"]}}})");
+  const Rollout rollout = Value(Deploy(context_, {.package = picky}));
+  const RolloutResult result = Value(WaitForRollout(context_, rollout));
+  EXPECT_EQ(result.outcome, RolloutOutcome::kFailed);
+  EXPECT_THAT(result.status.message, HasSubstr("web fits on no host"));
+  AddHost();
+  RunUntil([this] { return !Running().empty(); });
+  EXPECT_EQ(Finish(rollout), RolloutOutcome::kSucceeded);
+}
+
+TEST_F(WaitTest, AReplicaWithoutRoomEndsTheWaitAfterAMinute) {
+  const auto began = cluster_.world().now();
+  const auto elapsed = [this, began] {
+    return std::chrono::duration_cast<std::chrono::milliseconds>(cluster_.world().now() - began);
+  };
+  context_.now = [elapsed, base = context_.now()] { return base + elapsed().count(); };
+  const compose::Package crowded = Shop(R"("web":{"image":"good:1","deploy":{"replicas":3,)"
+                                        R"("placement":{"max_replicas_per_node":1}}})");
+  EXPECT_EQ(Finish(Deploy(context_, {.package = crowded})), RolloutOutcome::kFailed);
+  EXPECT_GE(elapsed(), std::chrono::minutes(1));
+}
+
 TEST_F(WaitTest, ARemovalSupersedesARollout) {
   const Rollout rollout = Value(Deploy(context_, {.package = Web("good:1")}));
   Down();

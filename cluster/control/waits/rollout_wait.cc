@@ -7,6 +7,7 @@
 #include "base/await.h"
 #include "cluster/control/volumes/mirror_settings.h"
 #include "cluster/control/waits/failure_output.h"
+#include "cluster/control/waits/placement_wait.h"
 #include "cluster/control/waits/reachability.h"
 #include "cluster/control/waits/service_wait.h"
 #include "cluster/control/waits/task_reporter.h"
@@ -238,7 +239,9 @@ class DeploymentWait {
     KEELSON_AWAIT(output_.ReportFailed(view));
     result_ = RolloutResult{.outcome = Outcome::kSuperseded};
     if (IsWithdrawn(view, rollout_)) co_return Reached();
-    const std::optional<Outcome> outcome = OutcomeOfRollout(view, rollout_);
+    const std::optional<std::string> unplaced = placement_.Check(view, rollout_, context_.now());
+    const std::optional<Outcome> outcome =
+        unplaced ? Outcome::kFailed : OutcomeOfRollout(view, rollout_);
     if (!outcome) co_return UnderWay();
     if (outcome == Outcome::kSuperseded) co_return Reached();
     if (HasPendingActions(view, rollout_.app, context_.now())) {
@@ -250,6 +253,7 @@ class DeploymentWait {
 
     result_.outcome = *outcome;
     result_.status = *FindRolloutStatus(view, rollout_.app);
+    if (unplaced) result_.status.message = *unplaced;
     if (outcome != Outcome::kSucceeded) KEELSON_AWAIT(output_.ReportRemaining(view));
     const bool is_ready = result_.status.step == model::RolloutStatus::Step::kReady ||
                           result_.status.step == model::RolloutStatus::Step::kFailed;
@@ -271,6 +275,7 @@ class DeploymentWait {
   ClusterWatch watch_;
   TaskReporter reporter_;
   FailureOutput output_;
+  PlacementWait placement_;
   RolloutResult result_;
 };
 

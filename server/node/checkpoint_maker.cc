@@ -1,5 +1,6 @@
 #include "server/node/checkpoint_maker.h"
 
+#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -12,12 +13,34 @@
 namespace keelson::server {
 
 void CheckpointMaker::MakeCheckpoint(CheckpointDone done) {
-  parts_.keeper.FlushNow([this, done = std::move(done)] {
-    checkpoint_wanted_.push_back(done);
-    if (checkpoint_wanted_.size() > 1) return;
-    context_.loop->Post(
-        lifetime_.IfAlive([this] { parts_.keeper.WhenFree([this] { StartCheckpoint(); }); }));
+  parts_.keeper.FlushNow([this, done = std::move(done)] { Enqueue(done); });
+}
+
+void CheckpointMaker::MakeCheckpointForClient(CheckpointDone done) {
+  const auto waiting = std::make_shared<CheckpointDone>(std::move(done));
+  parts_.keeper.FlushNow([this, waiting] {
+    if (*waiting) Enqueue(std::exchange(*waiting, nullptr));
   });
+  FailIfDiskStaysFull(waiting);
+}
+
+void CheckpointMaker::FailIfDiskStaysFull(std::shared_ptr<CheckpointDone> waiting) {
+  constexpr Duration kInterval = std::chrono::seconds(5);
+  if (!*waiting) return;
+  context_.loop->After(kInterval, lifetime_.IfAlive([this, waiting = std::move(waiting)] {
+    const bool is_stuck = parts_.guard.full() && !parts_.keeper.flushes();
+    if (!*waiting || !is_stuck) return FailIfDiskStaysFull(waiting);
+    std::exchange(*waiting, nullptr)(absl::ResourceExhaustedError(
+        "keelson: this member's disk is too full to prepare a snapshot; name another member, free "
+        "some space, or use `etcdctl snapshot save`, which needs none"));
+  }));
+}
+
+void CheckpointMaker::Enqueue(CheckpointDone done) {
+  checkpoint_wanted_.push_back(std::move(done));
+  if (checkpoint_wanted_.size() > 1) return;
+  context_.loop->Post(
+      lifetime_.IfAlive([this] { parts_.keeper.WhenFree([this] { StartCheckpoint(); }); }));
 }
 
 absl::StatusOr<raft::SnapshotMeta> CheckpointMaker::MetaOf(

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "raft/core.h"
+#include "server/node/disk_guard.h"
 #include "server/node/machine.h"
 #include "server/node/node_context.h"
 #include "server/node/snapshot_sender.h"
@@ -25,12 +26,15 @@ class CheckpointMaker {
     const std::unique_ptr<Machine>& machine;
     StoreKeeper& keeper;
     StoreHealth& health;
+    const DiskGuard& guard;
   };
   CheckpointMaker(NodeContext& context, const Parts& parts) : context_(context), parts_(parts) {}
 
   // Whose flushes end together share one: it costs files and time, and after a disk that was full
   // for long there may be many.
   void MakeCheckpoint(CheckpointDone done);
+  // Fails if a full disk holds the flush up, because a client would wait without end.
+  void MakeCheckpointForClient(CheckpointDone done);
   absl::StatusOr<raft::SnapshotMeta> MetaOf(const storage::SnapshotManifest& manifest) const;
   absl::StatusOr<raft::Message> OfferSnapshot(raft::NodeId peer,
                                               const storage::SnapshotManifest& manifest);
@@ -44,6 +48,8 @@ class CheckpointMaker {
     raft::Index flushed;
   };
 
+  void Enqueue(CheckpointDone done);
+  void FailIfDiskStaysFull(std::shared_ptr<CheckpointDone> waiting);
   void StartCheckpoint();
   void Step(const Attempt& attempt);
   void Finish(const Attempt& attempt, absl::Status status);

@@ -151,7 +151,7 @@ bool Node::OutOfService() const { return impl_->health->OutOfService(); }
 bool Node::Detached() const { return impl_->feed->detached(); }
 void Node::MakeCheckpoint(
     std::function<void(absl::StatusOr<std::shared_ptr<const storage::Checkpoint>>)> done) {
-  impl_->checkpoints->MakeCheckpoint(std::move(done));
+  impl_->checkpoints->MakeCheckpointForClient(std::move(done));
 }
 void Node::MoveLeader(raft::NodeId target, LeaderMoves::Done done) {
   impl_->leader_moves->Add(target, std::move(done), impl_->context.loop->Now());

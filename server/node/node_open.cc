@@ -131,7 +131,7 @@ void Node::Impl::MakeControllers(const Recovered& recovered) {
                                   *watches, *snapshot_sender, *repair_sender, *own_entries, *repair,
                                   observers, *feed});
   verifier.emplace(context, FileVerifier::Parts{machine, *health});
-  checkpoints.emplace(context, CheckpointMaker::Parts{*core, machine, *keeper, *health});
+  checkpoints.emplace(context, CheckpointMaker::Parts{*core, machine, *keeper, *health, *guard});
   leadership.emplace(context,
                      Leadership::Parts{*guard, *core, machine, *freshness, *leases, *watches,
                                        *snapshot_sender, *snapshot_receiver, *feed, *space, *health,

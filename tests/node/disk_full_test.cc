@@ -299,6 +299,25 @@ TEST_F(DiskFullTest, AFullFollowerEndsTheWatchesThatRequireALeaderOnceItFallsBeh
   EXPECT_EQ(strict.status(), server::errors::NoLeader());
 }
 
+TEST_F(DiskFullTest, ASnapshotThatNeedsAFlushFailsSoonAndTheAdvisedOneSucceeds) {
+  Start(1);
+  MustPut(0, "k/1", std::string(50'000, 'x'));
+  Fill(cluster_->member(0));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return Full(0); }, seconds(1)));
+  Fill(cluster_->member(0));  // The member has given its reserve back.
+  const auto save = [&](const std::string& format) {
+    OpenCall call(*cluster_, 0, "/etcdserverpb.Maintenance/Snapshot",
+                  etcdserverpb::SnapshotRequest(), {{"keelson-snapshot-format", format}});
+    const bool has_ended = cluster_->RunUntil([&] { return call.over(); }, seconds(10));
+    return has_ended ? call.status() : absl::DeadlineExceededError("it hangs");
+  };
+  EXPECT_THAT(std::string(save("archive").message()), ::testing::HasSubstr("disk is too full"));
+  EXPECT_EQ(save("etcd"), absl::OkStatus());
+
+  Empty(cluster_->member(0));
+  EXPECT_EQ(save("archive"), absl::OkStatus());
+}
+
 TEST_F(DiskFullTest, AFollowerWithoutRoomForASnapshotBlamesItsDiskAndNotTheNetwork) {
   Start(3);
   NodeCluster& cluster = *cluster_;

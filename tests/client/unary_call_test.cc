@@ -129,6 +129,27 @@ TEST_F(UnaryCallTest, OneThatLetsAConnectionHangDoesNotUseUpTheSearch) {
   EXPECT_TRUE(result_->ok());
 }
 
+TEST_F(UnaryCallTest, AWriteThatAMemberWithoutALeaderRefusesGoesToTheNextOne) {
+  Start(Effect::kWrites);
+  EndLast(absl::UnavailableError("etcdserver: no leader"), Reach::kAnswered);
+  ASSERT_FALSE(result_.has_value()) << result_->status();
+  EXPECT_EQ(Last().start.endpoint, "b:1");
+  EndLast(absl::OkStatus(), Reach::kAnswered);
+  EXPECT_TRUE(result_->ok());
+}
+
+TEST_F(UnaryCallTest, WithoutAnyLeaderOnlyTheFirstMemberWaitsAndTheWriteHasFailed) {
+  Start(Effect::kWrites);
+  const Metadata refuse_at_once = {{"hasleader", "true"}};
+  while (!result_) {
+    const size_t before = attempts();
+    EXPECT_EQ(Last().start.metadata, before == 1 ? Metadata() : refuse_at_once);
+    EndLast(absl::UnavailableError("etcdserver: no leader"), Reach::kAnswered);
+    ASSERT_TRUE(result_ || attempts() > before) << "there is no second round";
+  }
+  EXPECT_EQ(OutcomeOf(result_->status()), Outcome::kFailed);
+}
+
 TEST_F(UnaryCallTest, WhatAMemberSaidIsToldThoughTheLastOneWasNotReached) {
   Start(Effect::kReads, absl::Seconds(4));
   while (!result_) {

@@ -47,6 +47,7 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall> {
                     .metadata = Named(request_.metadata),
                     .timeout = AttemptTimeout(deadline_ - now),
                     .cancellation = request_.cancellation};
+    if (requires_leader_) start.metadata.emplace_back("hasleader", "true");
     core_->transport().Unary(
         std::move(start), request_.body,
         [self = shared_from_this()](CallEnd end) { self->Ended(std::move(end)); });
@@ -115,14 +116,18 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall> {
     // If only this member's disk is full, the other members accept the write.
     const bool is_full = IsOutOfSpace(end) && names().IsKeelson() &&
                          NameOutcomeOf(end.metadata) != NameOutcome::kDecided;
-    if (is_full || IsTooOld(end.status)) lasting_refusal_ = end;
+    // If only this member is cut off, the others have a leader.
+    const bool is_cut_off = request_.effect == Effect::kWrites && end.reach == Reach::kAnswered &&
+                            end.status.message() == "etcdserver: no leader";
+    requires_leader_ |= is_cut_off;
+    if (is_full || is_cut_off || IsTooOld(end.status)) lasting_refusal_ = end;
     const bool all_tried = rounds_ > 0 || tried_.size() >= core_->endpoints().size();
     const bool dialled_out =
         !reached_ && all_tried && now - started_ >= core_->options().dial_timeout;
     // It would go on, were it not for its caller.
     if (cancelled() && MayRetry(request_.effect, end)) end.status = CancelledByCaller();
     if (pinned() || cancelled() || dialled_out || now >= deadline_ ||
-        !(is_full || MayRetry(request_.effect, end))) {
+        !(is_full || is_cut_off || MayRetry(request_.effect, end))) {
       return Fail(end, now);
     }
     Again(end, now);
@@ -227,7 +232,7 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall> {
 
   void Again(const CallEnd& end, Instant now) {
     if (tried_.size() < core_->endpoints().size()) return Attempt();
-    // Waiting makes no state younger and no disk emptier.
+    // Waiting makes no state younger and no disk emptier, and a member has waited for a leader.
     if (lasting_refusal_ && !may_be_done_) return Fail(*lasting_refusal_, now);
     tried_.clear();
     ++rounds_;
@@ -302,6 +307,8 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall> {
   std::optional<Heard> heard_;    // the last failure of such a one
   std::optional<Heard> refused_;  // why one could not be reached, other than for want of time
   std::optional<CallEnd> lasting_refusal_;
+  // One member has waited for a leader in vain. The others refuse at once if they have none either.
+  bool requires_leader_ = false;
   std::string name_;          // of a write; empty: it has none
   bool unnamed_ = false;      // it is to have none
   bool renamed_ = false;      // its first name was of no use

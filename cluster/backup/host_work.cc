@@ -201,8 +201,11 @@ absl::Status HostWork::WithLock(const std::string& target, const model::AppId& a
       .Then(client::Op::Put(key, host_, {.lease = lease.id}));
   absl::Status result = absl::CancelledError("the work was cancelled");
   for (; !cancelled(); absl::SleepFor(absl::Milliseconds(500))) {
-    KEELSON_TRY_VALUE(taken, client_.kv().Commit(txn));
-    if (!taken.succeeded) continue;
+    const auto taken = client_.kv().Commit(txn);
+    // With permissions, the store refuses this put while another host has the key. A host may claim
+    // every free key of that prefix.
+    if (absl::IsPermissionDenied(taken.status()) || (taken.ok() && !taken->succeeded)) continue;
+    if (!taken.ok()) return taken.status();
     result = work(repository, {control.progress, cancelled});
     break;
   }

@@ -5,6 +5,7 @@ import signal
 from concurrent.futures import ThreadPoolExecutor
 
 from lab.check import check
+from lab.checks.people import authentication
 from lab.checks.volume_backups import (
     MANUAL,
     add_target,
@@ -19,6 +20,18 @@ from lab.cluster import Lab
 from lab.commands import require, wait_until
 from lab.host import AGENT_DATA
 from lab.project import Project, ids, on
+
+
+@check("backup-waits", "with permissions, a backup waits for the lock that a lost host has left")
+def waits_for_the_lock(lab: Lab, _: int) -> str:
+    add_target(lab)
+    project = Project(lab, "locked", '  db: {<<: *base, volumes: ["rows:/rows"]}\nvolumes: {rows: {}}\n' + MANUAL)
+    project.up()
+    with authentication(lab, project.name):
+        lease = lab.kvctl("lease", "grant", "5").stdout.split()[1]
+        lab.kvctl("put", f"/keelson/exclusive/_/backups/{project.name}", "lost-host", "--lease", lease)
+        require(volume(project, "backup"), "the command lists no backup")
+    return ""
 
 
 @check("backup-one-file", "one file returns while the service runs, even from a partial backup")

@@ -1,5 +1,6 @@
 #include "cluster/backup/backup_agent.h"
 
+#include "client/keelson/upgrade.h"
 #include "cluster/agent/local_disk.h"
 #include "cluster/agent/volumes/local_trees.h"
 #include "cluster/backup/coordinator.h"
@@ -42,7 +43,8 @@ agent::Background CoordinateBackups(Coordinator* coordinator, const agent::Leade
 struct BackupAgent::Parts {
   Parts(const client::Client& client, const engine::Docker& docker, agent::Host& host,
         const Options& options)
-      : workers(client::EventLoop(client)),
+      : upgrade(client.kv().core()),
+        workers(client::EventLoop(client)),
         site(SiteOf(client::EventLoop(client), docker, host, options.data_directory)),
         work(client, workers, site, options.host),
         receiver({workers, docker, disk, trees, *host.volumes().trash(), options.data_directory}),
@@ -50,6 +52,7 @@ struct BackupAgent::Parts {
         coordinator({client, host.cache().view(), work, host.leader_context().current_fence,
                      options.now, options.log}) {}
 
+  const client::Upgrade upgrade;
   engine::Workers workers;  // A backup may take hours, so it gets none of the agent's threads.
   const Site site;
   HostWork work;
@@ -74,6 +77,7 @@ void BackupAgent::Start() {
     host_.containers().MarkHeldBefore(id);
   host_.moves().SetReceiver(model::Move::Kind::kRestore, &parts_->receiver);
   scope_.Spawn(CheckPrograms());
+  scope_.Spawn(OfferBoundRestores());
   scope_.Spawn(Reconcile());
 }
 
@@ -96,9 +100,24 @@ agent::Background BackupAgent::Reconcile() {
   }
 }
 
+// After a rollback, the previous release could not finish such a restore.
+agent::Background BackupAgent::OfferBoundRestores() {
+  const auto require_finalized = [upgrade = parts_->upgrade] {
+    constexpr uint32_t kFirstFinalizedVersion = 7;
+    const auto status = upgrade.Status();
+    if (!status.ok() || status->cluster_version >= kFirstFinalizedVersion) return status.status();
+    return absl::FailedPreconditionError("the upgrade is not finalized");
+  };
+  while (true) {
+    KEELSON_AWAIT_RESULT(finalized, parts_->workers.Run(require_finalized));
+    if (finalized.ok()) break;
+    KEELSON_AWAIT(loop_.Sleep(absl::Seconds(5)));
+  }
+  host_.SetFeature(kBoundRestoreFeature, absl::OkStatus());
+}
+
 agent::Background BackupAgent::CheckPrograms() {
   host_.SetFeature(model::kFileRestoreFeature, absl::OkStatus());
-  host_.SetFeature(kBoundRestoreFeature, absl::OkStatus());
   // The first check blocks, because a report without the feature means an old agent.
   absl::Status found = FindPrograms();
   while (true) {

@@ -34,6 +34,7 @@ class BackupAgent {
 
   agent::Background Reconcile();
   agent::Background CheckPrograms();
+  agent::Background OfferBoundRestores();
 
   const client::EventLoop loop_;
   agent::Host& host_;

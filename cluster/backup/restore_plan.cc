@@ -225,8 +225,9 @@ absl::Status CheckBoundRestores(const model::ClusterView& view, const model::Mov
     if (!BoundDirectoryIn(move, name) ||
         view.hosts().at(move.to).info->features.contains(kBoundRestoreFeature))
       continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the agent of ", move.to, " is too old to restore ", name, ", which has driver_opts"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("the agent of ", move.to, " is too old to restore ", name,
+                     ", which has driver_opts, or `kvctl upgrade --finalize` has not run"));
   }
   return absl::OkStatus();
 }

@@ -18,6 +18,21 @@ TEST_F(TrashTest, AnUndeletedVolumeHasEveryWrite) {
   EXPECT_THAT(Causes(), IsEmpty());
 }
 
+TEST_F(TrashTest, AnAgentKeepsDataInUseThatItsEngineDoesNotGuard) {
+  control::DeployRequest request = sim_.Request("shop");
+  request.package.copies = 1;
+  request.package.application.services.erase("db");
+  model::ServiceSpec queue = *request.package.application.services.at("queue");
+  queue.mounts = {{.type = model::MountType::kBind, .source = "/srv/rows", .target = "/rows"}};
+  request.package.application.services["queue"] = queue;
+  Do(control::Deploy(sim_.context, request));
+  const auto tasks = sim_.rules.truth().TasksOf(model::AppId("shop"));
+  ASSERT_EQ(tasks.size(), 1U);
+  const api::HostAddress host{.name = tasks[0]->first.host};
+  EXPECT_THAT(Try(sim_.admin().trash->Remove(host, "shop/queue/1:/srv/rows", Disposal::kPurge)),
+              HasSubstr("ALREADY_EXISTS: shop/queue/1 uses"));
+}
+
 TEST_F(TrashTest, AMirroredVolumeOutlivesItsMirrorAndGetsANewOne) {
   const int64_t last = RunAndRemove(2);
   Pass(45);

@@ -10,6 +10,22 @@
 #include "cluster/drivers/engine/volume_api.h"
 
 namespace keelson::agent {
+namespace {
+
+// The engine knows no users of a project directory or a host path, and the caller may be unable to
+// see them. Only the engine knows whether a container still has an anonymous volume.
+absl::Status CheckNoAllocationUses(const Allocations& allocations, const std::string& name) {
+  const auto is_volume = [&name](const model::DataMount& mount) {
+    return mount.name == name && mount.kind != model::DataKind::kAnonymousVolume;
+  };
+  for (const auto& [id, allocation] : allocations) {
+    if (absl::c_any_of(model::DataOf(allocation), is_volume))
+      return absl::AlreadyExistsError(absl::StrCat(allocation.slot.ToString(), " uses ", name));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 Trash::Trash(TrashContext context, Host& host) : context_(std::move(context)), host_(host) {
   host.volumes().SetTrash(this);
@@ -196,6 +212,9 @@ client::Future<Done> Trash::Run(Removal* removal) {
 client::Future<bool> Trash::Remove(std::string name, Mode mode) {
   if (host_.moves().Blocks(name))
     co_return absl::InvalidArgumentError(name + " is being moved; see `kvctl volume moves`");
+  if (absl::Status unused = CheckNoAllocationUses(host_.local_state().allocations, name);
+      !unused.ok())
+    co_return unused;
   const std::optional<model::Volume> record = RecordOf(name);
   const bool is_outdated = record && record->host != host_.ledger().host();
   Removal removal{name, name, is_outdated ? Cause::kOutdated : Cause::kRemoved, mode};

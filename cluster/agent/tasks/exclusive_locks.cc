@@ -138,7 +138,8 @@ Background ExclusiveLocks::Release(std::string id, model::SlotId slot) {
       .Then(client::Op::Delete(client::KeyRange::Key(key)));
   KEELSON_AWAIT_RESULT(result, client_.kv().CommitAsync(txn));
   releasing_.erase(id);
-  if (!result.ok()) co_return;
+  // With permissions, the store refuses the whole transaction while another host has the key.
+  if (!result.ok() && !absl::IsPermissionDenied(result.status())) co_return;
   guarded_.all.erase(id);
   WriteGuardFileOrWarn();
 }

@@ -8,21 +8,38 @@
 #include "cluster/model/registry_records.h"
 
 namespace keelson::discovery {
+namespace {
+
+bool HasOlderAgent(const model::ClusterView& view) {
+  return absl::c_any_of(view.hosts(), [](const auto& entry) {
+    const model::HostView& host = entry.second;
+    return host.live && host.info && !host.info->features.contains(model::kRegistryFeature);
+  });
+}
+
+// Without the list, a host that does not see the releases removes no image.
+std::optional<std::string> ImageListOf(const model::ClusterView& view) {
+  constexpr size_t kMaxImages = 10'000;
+  auto images = agent::NeededImages(view);
+  if (images) std::erase_if(*images, [](const auto& name) { return !engine::IsImageId(name); });
+  if (!images || images->size() > kMaxImages) return std::nullopt;
+  return model::EncodeText(*images);
+}
+
+}  // namespace
 
 // The index begins only after an upgrade has ended, since an older leader would not keep it.
 bool IndexKeeper::IsNeeded() const {
   const model::ClusterView& view = context_.view();
-  const auto is_older = [](const auto& entry) {
-    const model::HostView& host = entry.second;
-    return host.live && host.info && !host.info->features.contains(model::kRegistryFeature);
-  };
   return view.records().Find<model::IndexState>({}) != nullptr ||
-         (view.hosts().size() >= min_hosts_ && absl::c_none_of(view.hosts(), is_older));
+         (view.hosts().size() >= min_hosts_ && !HasOlderAgent(view));
 }
 
 void IndexKeeper::OnViewChanged() {
   std::optional<int64_t> fence = context_.current_fence();
+  if (fence != images_fence_) images_.reset();
   if (fence && !IsNeeded()) fence.reset();
+  if (fence) images_.reset();
   if (std::exchange(fence_, fence) != fence) {
     keys_.reset();
     mark_ = {};
@@ -93,14 +110,25 @@ void IndexKeeper::File(const model::IndexSubject& subject, const model::IndexGro
   if (groups.empty()) groups_.erase(subject);
 }
 
-// Without the list, a host with a narrow view removes no image.
 void IndexKeeper::UpdateImages() {
-  constexpr size_t kMaxImages = 10'000;
-  auto images = agent::NeededImages(context_.view());
-  if (images) std::erase_if(*images, [](const auto& name) { return !engine::IsImageId(name); });
-  const bool fits = images && images->size() <= kMaxImages;
-  keys_->Set(model::kIndexedImages,
-             fits ? std::optional(model::EncodeText(*images)) : std::nullopt);
+  keys_->Set(model::kIndexedImages, ImageListOf(context_.view()));
+}
+
+// With permissions, a worker may not read the releases, however small the cluster is.
+void IndexKeeper::KeepOnlyImages(int64_t fence) {
+  const model::ClusterView& view = context_.view();
+  const auto is_worker = [](const auto& host) {
+    return host.second.info && host.second.info->role == "worker";
+  };
+  if (!images_) {
+    if (absl::c_none_of(view.hosts(), is_worker) || HasOlderAgent(view)) return;
+    images_.emplace(agent::Leadership(context_, fence), model::kIndexedImages);
+    images_fence_ = fence;
+  } else if (images_revision_ == view.revision()) {
+    return;
+  }
+  images_revision_ = view.revision();
+  images_->Set(model::kIndexedImages, ImageListOf(view));
 }
 
 void IndexKeeper::Start() {
@@ -111,6 +139,7 @@ void IndexKeeper::Start() {
 
 agent::Background IndexKeeper::MarkComplete(const agent::Leadership& leader) {
   OnViewChanged();
+  if (const auto fence = context_.current_fence(); fence && !keys_) KeepOnlyImages(*fence);
   if (!keys_ || !keys_->was_complete()) co_return;
   if (++rounds_ % 60 == 0) UpdateImages();
   const model::IndexState complete{absl::StrCat(leader.cache.epoch().cluster), fence_};

@@ -36,6 +36,7 @@ class IndexKeeper {
   void File(const model::IndexSubject& subject, const model::IndexGroups& groups,
             const std::string& entry);
   void UpdateImages();
+  void KeepOnlyImages(int64_t fence);
 
   const agent::LeaderContext context_;
   const size_t min_hosts_;
@@ -47,6 +48,10 @@ class IndexKeeper {
   std::set<std::string> hosts_;
   model::ChangeLog::Mark mark_;
   int64_t rounds_ = 0;
+  // The list of images in a cluster without an index, and the fence and view that it is of.
+  std::optional<DerivedKeys> images_;
+  int64_t images_fence_ = 0;
+  int64_t images_revision_ = 0;
   agent::Scope scope_;
 };
 

@@ -64,7 +64,16 @@ client::Future<Audience> AwaitUnready(const client::Client& client, const model:
 client::Future<std::set<std::string>> ImagesToKeep(const client::Client& client,
                                                    const agent::ViewCache& cache) {
   absl::StatusOr<std::set<std::string>> images = std::set<std::string>();
-  if (cache.is_narrow()) {
+  bool lacks_releases = cache.is_narrow();
+  if (!lacks_releases && cache.view().apps().empty()) {
+    // Either the cluster has no application, or this host may not read any.
+    const client::KeyRange desired =
+        client::KeyRange::Glob(model::DesiredStateKey(model::AppId("*")));
+    const client::GetOptions count{.count_only = true};
+    KEELSON_AWAIT_RESULT(apps, client.kv().GetAsync(desired, count));
+    lacks_releases = !apps.ok() || apps->count > 0;
+  }
+  if (lacks_releases) {
     KEELSON_AWAIT_VALUE(list, client.kv().GetAsync(client::KeyRange::Key(model::kIndexedImages)));
     images = model::DecodeText<std::set<std::string>>(list.kvs.empty() ? "" : list.kvs[0].value);
   }

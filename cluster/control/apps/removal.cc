@@ -25,7 +25,12 @@ Future<bool> RemoveOrphans(const Context& context, AppId app) {
     client::Txn txn;
     txn.Then(client::Op::Delete(client::KeyRange::Key(model::AllocationKey(id))))
         .Then(client::Op::Delete(client::KeyRange::Key(model::EndpointKey(id))));
-    KEELSON_AWAIT_OK(context.client.kv().CommitAsync(txn));
+    KEELSON_AWAIT_RESULT(deleted, context.client.kv().CommitAsync(txn));
+    if (absl::IsPermissionDenied(deleted.status())) {
+      co_return Refused(absl::PermissionDeniedError(
+          "permission denied: only an admin may remove the orphaned containers of " + app.str()));
+    }
+    if (!deleted.ok()) co_return deleted.status();
   }
   co_return !tasks.empty();
 }

@@ -39,8 +39,13 @@ Future<model::Mirror> EditMirror(const Context& context, std::string name, Mirro
     client::Txn txn;
     txn.If(client::Compare::Value(key).Equals(ToJson(*stored)))
         .Then(client::Op::Put(key, ToJson(next)));
-    KEELSON_AWAIT_VALUE(result, context.client.kv().CommitAsync(txn));
-    if (result.succeeded) co_return next;
+    KEELSON_AWAIT_RESULT(result, context.client.kv().CommitAsync(txn));
+    if (absl::IsPermissionDenied(result.status())) {
+      co_return Refused(absl::PermissionDeniedError(
+          "permission denied: only an admin may move, verify or remove the copies of " + name));
+    }
+    if (!result.ok()) co_return result.status();
+    if (result->succeeded) co_return next;
   }
   co_return MirrorRefusal("the record of ", name, " keeps changing; try again");
 }

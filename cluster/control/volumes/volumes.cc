@@ -57,8 +57,15 @@ Future<Done> ReplaceRecord(const Context& context, std::string name, model::Volu
   client::Txn txn;
   txn.If(client::Compare::Value(key).Equals(model::ToJson(from)))
       .Then(client::Op::Put(key, model::ToJson(to)));
-  KEELSON_AWAIT_VALUE(committed, context.client.kv().CommitAsync(txn));
-  if (committed.succeeded) co_return Done();
+  KEELSON_AWAIT_RESULT(committed, context.client.kv().CommitAsync(txn));
+  if (absl::IsPermissionDenied(committed.status())) {
+    co_return Refused(absl::PermissionDeniedError(absl::StrCat(
+        "permission denied: only an admin may ",
+        to.removed ? "remove a volume of a removed host, such as " : "choose the valid copy of ",
+        name)));
+  }
+  if (!committed.ok()) co_return committed.status();
+  if (committed->succeeded) co_return Done();
   co_return Refused(
       absl::AbortedError(absl::StrCat("the record of ", name, " has changed; try again")));
 }

@@ -9,6 +9,7 @@ keelson_library(keelson_control
     deploy_view.cc
     finalized.cc
     range_cache.cc
+    stand_ins.cc
     access/app_permissions.cc
     access/confine.cc
     access/sharing.cc

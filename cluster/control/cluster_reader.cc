@@ -9,11 +9,35 @@
 #include "client/keelson/range_reader.h"
 #include "cluster/control/app_ranges.h"
 #include "cluster/control/range_cache.h"
+#include "cluster/control/stand_ins.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::control {
 
 using client::KeyRange;
+
+namespace {
+
+// The store leaves out the keys that the user may not read.
+Future<std::set<AppId>> ReadPermittedNames(const Context& context, int64_t revision,
+                                           client::CallOptions call) {
+  std::set<AppId> apps;
+  client::RangeReader reader(context.client.kv(),
+                             KeyRange::Glob(model::DesiredStateKey(AppId("*"))),
+                             {.revision = revision, .keys_only = true}, call);
+  while (!reader.done()) {
+    KEELSON_AWAIT_RESULT(page, reader.NextAsync());
+    // The user has no application, or the member is of release 8a4b631 and knows no patterns.
+    if (absl::IsPermissionDenied(page.status()) || absl::IsInvalidArgument(page.status())) break;
+    if (!page.ok()) co_return page.status();
+    for (const client::KeyValue& pair : *page) {
+      if (const auto key = model::ParseKey(pair.key)) apps.insert(key->app);
+    }
+  }
+  co_return std::move(apps);
+}
+
+}  // namespace
 
 void ClusterReader::ReportUnreadable(const std::string& key, const absl::Status& cause) {
   const bool is_of_other_app =
@@ -23,14 +47,14 @@ void ClusterReader::ReportUnreadable(const std::string& key, const absl::Status&
 
 void ClusterReader::Apply(const client::KeyValue& pair) {
   snapshot_ = nullptr;
-  const absl::Status applied = view_.Apply(pair.key, &pair.value, pair.mod_revision);
+  const absl::Status applied = ApplyWithStandIns(pair.key, &pair.value, pair.mod_revision, &view_);
   if (!applied.ok()) ReportUnreadable(pair.key, applied);
 }
 
 void ClusterReader::Apply(const client::WatchEvent& event) {
   if (event.type == client::WatchEvent::Type::kPut) return Apply(event.kv);
   snapshot_ = nullptr;
-  view_.Apply(event.kv.key, nullptr, event.kv.mod_revision).IgnoreError();
+  ApplyWithStandIns(event.kv.key, nullptr, event.kv.mod_revision, &view_).IgnoreError();
 }
 
 Future<Done> ClusterReader::ReadRange(KeyRange range) {
@@ -66,8 +90,8 @@ Future<Done> ClusterReader::ReadAllocations() {
 }
 
 Future<Done> ClusterReader::AddPermittedApplications() {
+  KEELSON_AWAIT_VALUE(apps, ReadPermittedNames(context_, revision_, call_));
   hidden_.clear();
-  std::set<AppId> apps;
   if (app_) apps.insert(*app_);
   for (const auto& [id, task] : view_.tasks()) {
     if (task.slot() != nullptr) apps.insert(task.slot()->app());

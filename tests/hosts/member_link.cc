@@ -28,6 +28,14 @@ std::string OtherCluster(uint64_t store) {
   return answer.SerializeAsString();
 }
 
+// A call with the metadata "sim-user" has that user's certificate. Any other one has an admin's.
+std::string UserOf(const CallStart& start) {
+  for (const auto& [name, value] : start.metadata) {
+    if (name == "sim-user") return value;
+  }
+  return "";
+}
+
 // One call, with a connection of its own. Messages keep their order.
 class Exchange final : public client::internal::Stream,
                        public std::enable_shared_from_this<Exchange> {
@@ -125,7 +133,7 @@ class Exchange final : public client::internal::Stream,
             self->Deliver();
           });
         },
-        {start_.metadata.begin(), start_.metadata.end()});
+        {start_.metadata.begin(), start_.metadata.end()}, UserOf(start_));
     if (call_ == nullptr) {
       return End({.status = absl::UnavailableError("failed to connect"), .reach = Reach::kNotSent});
     }

@@ -121,9 +121,38 @@ def directories_have_owners(lab: Lab, _: int) -> str:
         shop.write("rows/row", "edited")
         require(people["dan"].does(shop, "up"), "dan cannot deliver an edit")
         host = lab[shop.the("web")["host"]]
+        for purge in ([], ["--purge"]):
+            removed = people["dan"].kvctl("volume", "rm", *purge, mine)
+            require(host.path(f"{AGENT_DATA}/data/{mine}/row").exists() and "own/web" in removed.stderr,
+                    f"dan's `volume rm` of a directory in use ended with {removed.returncode}: {removed.stderr}")
+        listed = people["dan"].kvctl("volume", "ls", check=True).stdout
+        require("own/web" in listed, f"`volume ls` shows dan no user: {listed}")
         require(people["dan"].does(shop, "down"), "dan cannot remove the application")
         people["dan"].kvctl("volume", "rm", mine, check=True)
         require(not host.path(f"{AGENT_DATA}/data/{mine}").exists(), "`volume rm` has left the directory")
+    return ""
+
+
+@check("deployer-view", "a user who may only deploy sees the mounts and hooks of their containers", calm=True)
+def deployer_sees_specs(lab: Lab, _: int) -> str:
+    shop = Project(lab, "seen", """
+  web: {<<: *base, volumes: ["data:/data"]}
+  side: {<<: *base, volumes: ["data:/data"]}
+  hook: {<<: *base, pre_stop: [{command: "false"}]}
+volumes:
+  data: {}
+""")
+    shop.up()
+    with authentication(lab, "seen") as people:
+        def compose(*words: str) -> subprocess.CompletedProcess[str]:
+            return people["dan"].kvctl("compose", "--file", shop.directory / "compose.yaml", *words)
+
+        stopped = compose("stop", "hook")
+        require(stopped.returncode != 0 and "hook failed" in stopped.stderr,
+                f"`stop` with a failing hook ended with {stopped.returncode}: {stopped.stderr}")
+        removed = compose("down", "side", "--volumes")
+        require(removed.returncode == 0 and volume_of(lab, "seen_data") == "seen_data",
+                f"`down --volumes` of one of two users ended with {removed.returncode}: {removed.stderr}")
     return ""
 
 
@@ -148,4 +177,6 @@ def plain_host_runs_whole_services(lab: Lab, count: int) -> str:
         container = project.inspect(project.the("db"))
         require("A=b" in container["Config"]["Env"] and f"{project.name}_rows" in str(container["Mounts"]),
                 f"the container lacks its settings: {container['Config']}, {container['Mounts']}")
+    require(lab.kvctl("get", "/keelson/places/_derived/index/_images").stdout != "",
+            "the leader keeps no list of images, so the host would never remove one")
     return ""

@@ -1,7 +1,5 @@
 #include "client/keelson/identity.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <cstdio>
 #include <memory>
@@ -64,21 +62,10 @@ absl::Status With(const absl::Status& status, const std::string& more) {
   return status.ok() ? longer : WithOutcome(longer, OutcomeOf(status));
 }
 
-// A timer of root may renew the certificate of a program that runs as another user.
-absl::Status ReplaceKeepingAccess(const std::string& path, const std::string& content) {
-  struct stat former = {};
-  if (::stat(path.c_str(), &former) != 0) return WriteFileAtomically(path, content);
-  AtomicFileOptions options{.mode = former.st_mode & 0664,
-                            .owner = {{former.st_uid, former.st_gid}}};
-  if (WriteFileAtomically(path, content, options).ok()) return absl::OkStatus();
-  // Only root may give a file away.
-  return WriteFileAtomically(path, content, {.mode = (former.st_mode & 0604) | 0600});
-}
-
 absl::Status Save(const std::string& directory, const std::string& authorities,
                   const std::string& certificate) {
-  absl::Status status = ReplaceKeepingAccess(TrustFile(directory), authorities);
-  if (status.ok()) status = ReplaceKeepingAccess(CertFile(directory), certificate);
+  absl::Status status = internal::ReplaceKeepingAccess(TrustFile(directory), authorities);
+  if (status.ok()) status = internal::ReplaceKeepingAccess(CertFile(directory), certificate);
   return Here(status);
 }
 
@@ -137,7 +124,7 @@ bool LearnNewAuthorities(const std::string& trust_file, const ClaimedAuthorities
   const auto known = ReadInputFile(trust_file);
   if (!known.ok()) return false;
   const std::string found = internal::NewlyVouchedFor(*known, claimed.certificates);
-  return !found.empty() && ReplaceKeepingAccess(trust_file, *known + found).ok();
+  return !found.empty() && internal::ReplaceKeepingAccess(trust_file, *known + found).ok();
 }
 
 absl::StatusOr<IssuedCertificate> AskForNext(const Identity& identity,

@@ -16,7 +16,7 @@
 namespace keelson::kvctl {
 namespace {
 
-// Returns nothing if the endpoints need no change. A name may be that of a load balancer, and stays.
+// Returns nothing if the endpoints need no change. A name may be a load balancer's, and stays.
 std::optional<std::set<std::string>> RefreshedEndpoints(
     const std::vector<std::string>& endpoints, const std::vector<client::Member>& members) {
   std::set<std::string> present;

@@ -19,6 +19,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/atomic_file.h"
 #include "base/certificate_names.h"
 #include "base/check.h"
 #include "base/sha256.h"
@@ -216,6 +217,16 @@ absl::Time WrittenAt(const std::string& path) {
 #else
   return absl::TimeFromTimespec(facts.st_mtim);
 #endif
+}
+
+absl::Status ReplaceKeepingAccess(const std::string& path, const std::string& content) {
+  struct stat former = {};
+  if (::stat(path.c_str(), &former) != 0) return WriteFileAtomically(path, content);
+  AtomicFileOptions options{.mode = former.st_mode & 0664,
+                            .owner = {{former.st_uid, former.st_gid}}};
+  if (WriteFileAtomically(path, content, options).ok()) return absl::OkStatus();
+  // Only root may give a file away.
+  return WriteFileAtomically(path, content, {.mode = (former.st_mode & 0604) | 0600});
 }
 
 }  // namespace keelson::client::internal

@@ -57,4 +57,7 @@ class RenewalTurn {
 // When it was written.
 absl::Time WrittenAt(const std::string& path);
 
+// A timer of root may renew the certificate of a program that runs as another user.
+absl::Status ReplaceKeepingAccess(const std::string& path, const std::string& content);
+
 }  // namespace keelson::client::internal

@@ -1,6 +1,6 @@
 keelson_not_fuzzed()
 keelson_library(keelson_schedule
-  SRCS action.cc addresses.cc adoption.cc best_task.cc board.cc canary.cc data_balance.cc data_placement.cc defragment.cc eligible.cc forecast.cc host_table.cc in_place.cc jobs.cc
+  SRCS action.cc addresses.cc adoption.cc best_task.cc board.cc canary.cc data_balance.cc data_placement.cc defragment.cc eligible.cc forecast.cc host_table.cc jobs.cc
        movable.cc move_plan.cc move_users.cc moves.cc neighbours.cc objections.cc placement.cc placer.cc planner.cc ports.cc preemption.cc priorities.cc rebalance.cc
        reconciler.cc release_changes.cc release_plan.cc replicas.cc rollback.cc rollout.cc service.cc slots.cc smallest_set.cc
        spread.cc stranded.cc together.cc update_policy.cc usage_index.cc volume_index.cc volumes.cc writers.cc

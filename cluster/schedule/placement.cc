@@ -270,7 +270,6 @@ std::string Placement::WhyNone(const model::AppId& app, const Service& service,
   auto neighbours = NeighbourObjections(usage_, app, service, replaced);
   for (size_t host = 0; host < usage_.table().size(); ++host) {
     const std::string& name = usage_.NameOf(host);
-    if (service.global && must && name != *must) continue;
     if (penalties[host] < HostTable::kNever) {
       (usage_.table().HasCapacity(host, cpus) ? no_memory : no_cpus).push_back(name);
       continue;

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "cluster/model/inventory.h"
 #include "cluster/model/move.h"
-#include "cluster/schedule/in_place.h"
 #include "cluster/schedule/misplaced.h"
 #include "cluster/schedule/preemption.h"
 #include "cluster/schedule/proxy_rank.h"
@@ -83,13 +82,6 @@ bool ChangesAnyPlacement(const ReleasePlan& plan, const std::vector<AppTask>& ta
     const auto now = plan.services.find(task.allocation->service());
     return now != plan.services.end() && HasNewPlacement(task, now->second.service, view, rollout);
   });
-}
-
-// A directory is created only after all other hosts have said that they lack it as well.
-bool MayCreateHostPaths(const ServicePlan& plan, const Slot& slot,
-                        const std::set<std::string>& avoid, const std::string& host) {
-  return CreatesHostPaths(*plan.service.spec) &&
-         (slot.host || plan.service.spec->ephemeral || avoid.contains(host));
 }
 
 }  // namespace
@@ -274,34 +266,13 @@ Placer::Choice Placer::Choose(const ServicePlan& plan, const Slot& slot,
   } else {
     choice = ChooseByData(plan, slot, avoid, required);
   }
-  choice.create_host_paths = choice.host && MayCreateHostPaths(plan, slot, avoid, *choice.host);
+  // A directory is created only after all other hosts have said that they lack it as well.
+  choice.create_host_paths =
+      choice.host && CreatesHostPaths(*plan.service.spec) &&
+      (slot.host || plan.service.spec->ephemeral || avoid.contains(*choice.host));
   const bool moved = required && !shared_host_ && plan.service.beside.empty();
   if (moved && choice.host) choice.reason = "a user moved it there";
   return choice;
-}
-
-std::optional<Placer::Choice> Placer::ChooseInPlace(const ServicePlan& plan, const Slot& slot,
-                                                    const std::set<std::string>& avoid,
-                                                    const std::optional<std::string>& required) {
-  if (AwaitedHome(plan, slot) || AwaitsReader(plan, slot)) return std::nullopt;
-  for (const SlotTask& old : slot.tasks) {
-    const std::string& host = old.id->host;
-    if ((old.current && !old.refused()) || !old.live || !old.removable ||
-        required.value_or(host) != host ||
-        !HasCapacityWithout(placement_.usage(), old, plan.service))
-      continue;
-    Choice choice = data_.Choose(plan, slot.number, avoid, now_, [&](Service service) {
-      service.cpus = 0;
-      service.memory = 0;
-      if (service.max_per_host > 0) ++service.max_per_host;
-      return placement_.Choose(app_, service, avoid, host, IdsIn(slot));
-    });
-    if (!choice.host) continue;
-    choice.reason = "the only one that fits, in place of the former container";
-    choice.create_host_paths = MayCreateHostPaths(plan, slot, avoid, host);
-    return choice;
-  }
-  return std::nullopt;
 }
 
 std::optional<std::string> Placer::Preempt(const ServicePlan& plan, const Slot& slot,

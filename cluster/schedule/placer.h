@@ -43,12 +43,6 @@ class Placer {
   Choice Choose(const ServicePlan& plan, const Slot& slot, const std::set<std::string>& avoid,
                 const std::optional<std::string>& required);
 
-  // For a slot that fits nowhere: the host on which it fits once its own outdated or refused
-  // container is gone, as with `max_replicas_per_node` or a large reservation.
-  std::optional<Choice> ChooseInPlace(const ServicePlan& plan, const Slot& slot,
-                                      const std::set<std::string>& avoid,
-                                      const std::optional<std::string>& required);
-
   // Removes less important containers so that the slot's fits. Returns their host, if there is one.
   std::optional<std::string> Preempt(const ServicePlan& plan, const Slot& slot,
                                      const std::optional<std::string>& required,

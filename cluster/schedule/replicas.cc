@@ -9,7 +9,6 @@
 #include "cluster/model/compose_feature.h"
 #include "cluster/schedule/best_task.h"
 #include "cluster/schedule/canary.h"
-#include "cluster/schedule/in_place.h"
 #include "cluster/schedule/misplaced.h"
 #include "cluster/schedule/mutants.h"
 #include "cluster/schedule/swarm_templates.h"
@@ -140,9 +139,7 @@ class ServiceReplicas {
   bool AnotherHostMayAccept(const Slot& slot, const SlotTask& best,
                             const std::optional<std::string>& required) {
     if (!best.refused() || service_.service().global) return false;
-    Placer::Choice choice = placer_.Choose(*service_.plan, slot, avoid_, required);
-    if (!choice.host)
-      choice = placer_.ChooseInPlace(*service_.plan, slot, avoid_, required).value_or(choice);
+    const Placer::Choice choice = placer_.Choose(*service_.plan, slot, avoid_, required);
     if (choice.create_host_paths && !best.allocation->create_host_paths) return true;
     return !choice.host || !avoid_.contains(*choice.host);
   }
@@ -266,53 +263,11 @@ class ServiceReplicas {
     RemoveIf(slot, Cause::kTaskFailed,
              [](const SlotTask& task) { return !task.current && task.failed(); });
     const Placer::Choice choice = placer_.Choose(*service_.plan, slot, avoid_, required);
-    if (!choice.host) return MakeRoom(slot, required, choice);
-    Start(slot, choice);
-  }
-
-  // A service that stops first anyway gives up its own container before it preempts another one.
-  void MakeRoom(const Slot& slot, const std::optional<std::string>& required,
-                const Placer::Choice& none) {
-    const auto in_place = placer_.ChooseInPlace(*service_.plan, slot, avoid_, required);
-    if (!in_place || !service_.stop_first) {
-      if (const auto host = placer_.Preempt(*service_.plan, slot, required, &result_.decision))
-        return Wait(slot, absl::StrCat("preempting less important containers on ", *host));
+    if (!choice.host) {
+      const auto host = placer_.Preempt(*service_.plan, slot, required, &result_.decision);
+      if (!host) return WaitForHost(slot, choice);
+      return Wait(slot, absl::StrCat("preempting less important containers on ", *host));
     }
-    if (!in_place) return WaitForHost(slot, none);
-    const bool serves = absl::c_any_of(slot.tasks, [](const auto& one) { return one.ready(); });
-    if (serves && AwaitsOtherUpdate()) return Wait(slot, "waiting for another update to end");
-    if (serves && MustOverlap()) {
-      Placer::Choice refusal = none;
-      refusal.needs_user = true;
-      absl::StrAppend(&refusal.reason, "; the new container fits only in place of the old one, ",
-                      "which `order: start-first` and `x-canary` forbid");
-      return WaitForHost(slot, refusal);
-    }
-    RemoveIf(slot, CauseOfReplacement(slot, service_.hashes), [&](const SlotTask& task) {
-      return !task.current && task.id->host == in_place->host;
-    });
-    Start(slot, *in_place);
-  }
-
-  // Another update may free the capacity for an overlap. The gate also does not see the replicas
-  // that have lost their old container in this way.
-  bool AwaitsOtherUpdate() {
-    const int64_t parallelism = service_.update.parallelism;
-    if (!result_.decision.actions.empty() ||
-        (parallelism > 0 && CountStarting(service_) >= parallelism))
-      return true;
-    const model::Millis end = EndOfOverlaps(input_.cluster);
-    if (end > input_.now) result_.decision.RunAgainAt(end);
-    return end > input_.now;
-  }
-
-  // A rollback must be able to end, whatever the order.
-  bool MustOverlap() const {
-    const bool is_asked = service_.update.order == model::UpdateSpec::Order::kStartFirst;
-    return !service_.stop_first && (is_asked || canary_) && !IsRollback(input_.rollout.status());
-  }
-
-  void Start(const Slot& slot, const Placer::Choice& choice) {
     gate_.Admit(slot);
     if (canary_) canary_->placed = true;
     const Cause cause = CauseOfReplacement(slot, service_.hashes);
@@ -352,7 +307,7 @@ class ServiceReplicas {
     result_.decision.actions.push_back({std::move(put), Cause::kEmptySlot});
   }
 
-  // A rollout does not wait for ever for something that only a user can provide.
+  // A rollout does not wait for ever for data that only a user can provide.
   void WaitForHost(const Slot& slot, const Placer::Choice& choice) {
     constexpr model::Millis kHostsHaveListedVolumes = 15000;
     const std::string& name = service_.service().name;

@@ -21,6 +21,28 @@ std::string Architecture(const std::string& name) {
   return name;
 }
 
+// The objections that do not pass by themselves. REQUIRES: the host has reported its engine.
+std::string MismatchOf(const std::string& host, const HostView& view, const Service& service) {
+  for (const model::Taint& taint : view.settings.taints) {
+    const auto& tolerated = service.tolerated;
+    if (std::find(tolerated.begin(), tolerated.end(), taint.key) == tolerated.end()) {
+      return absl::StrCat("has the taint ", taint.key);
+    }
+  }
+  for (const Constraint& constraint : service.constraints) {
+    if (!Meets(host, view, constraint)) return absl::StrCat("does not meet ", constraint.text);
+  }
+  if (!service.platform.empty() && !RunsPlatform(view, service.platform)) {
+    return absl::StrCat("does not run ", service.platform);
+  }
+  for (const model::StringList& platforms : service.image_platforms) {
+    if (RunsImage(view, platforms)) continue;
+    return absl::StrCat("is ", PlatformOf(*view.info->engine), ", but the image is for ",
+                        absl::StrJoin(platforms, " or "));
+  }
+  return "";
+}
+
 }  // namespace
 
 std::string AttributeOf(const std::string& host, const HostView& view, const std::string& name) {
@@ -67,24 +89,19 @@ std::string IneligibleBecause(const std::string& host, const HostView& view,
   if (!view.unreadable.empty()) return "has a record that cannot be read";
   if (view.drained()) return "is drained";
   if (view.settings.availability == model::Availability::kCordoned) return "is cordoned";
-  for (const model::Taint& taint : view.settings.taints) {
-    const auto& tolerated = service.tolerated;
-    if (std::find(tolerated.begin(), tolerated.end(), taint.key) == tolerated.end()) {
-      return absl::StrCat("has the taint ", taint.key);
-    }
-  }
-  for (const Constraint& constraint : service.constraints) {
-    if (!Meets(host, view, constraint)) return absl::StrCat("does not meet ", constraint.text);
-  }
-  if (!service.platform.empty() && !RunsPlatform(view, service.platform)) {
-    return absl::StrCat("does not run ", service.platform);
-  }
-  for (const model::StringList& platforms : service.image_platforms) {
-    if (RunsImage(view, platforms)) continue;
-    return absl::StrCat("is ", PlatformOf(*view.info->engine), ", but the image is for ",
-                        absl::StrJoin(platforms, " or "));
-  }
-  return "";
+  return MismatchOf(host, view, service);
+}
+
+bool SuitsNoHost(const model::ClusterView& cluster, const Service& service) {
+  const auto may_suit = [&service](const auto& entry) {
+    const auto& [host, view] = entry;
+    if (!view.info || !view.info->engine || !view.unreadable.empty()) return true;
+    return service.cpus <= view.info->cpus && service.memory <= view.info->memory &&
+           MismatchOf(host, view, service).empty();
+  };
+  const auto& hosts = cluster.hosts();
+  return !service.invalid_constraints.empty() ||
+         (!hosts.empty() && std::none_of(hosts.begin(), hosts.end(), may_suit));
 }
 
 std::string EligibilityOf(const Service& service) {

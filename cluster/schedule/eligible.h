@@ -21,6 +21,10 @@ bool MeetsAll(const std::string& host, const model::HostView& view,
 std::string IneligibleBecause(const std::string& host, const model::HostView& view,
                               const Service& service);
 
+// Whether only a user can provide a host for the service: each one, including those that are lost
+// or drained, has the wrong labels, taints or platform, or is smaller than the reservation.
+bool SuitsNoHost(const model::ClusterView& cluster, const Service& service);
+
 // The same for all services of which this text is the same.
 std::string EligibilityOf(const Service& service);
 

@@ -189,6 +189,16 @@ TEST_F(LeftVolumeTest, AVolumeThatChangesItsTargetIsRefusedToo) {
   EXPECT_THAT(ResultOf("rows:/x"), HasSubstr("anonymous volume shop_db_1_x"));
 }
 
+TEST_F(LeftVolumeTest, TheConfirmationOfANewTargetLetsNoOtherHostStartTheVolumeEmpty) {
+  DeployWithImageVolume("rows:/x/data");
+  RecordAs(model::DataKind::kNamedVolume, "shop_rows");
+  Value(client_.kv().PutAsync(model::LiveKey("h1"), "boot"));
+  EXPECT_EQ(ResultOf("rows:/x", {"shop_rows"}), "OK");
+  EXPECT_THAT(Stored(model::DesiredStateKey(shop_)), ::testing::Not(HasSubstr("shop_rows")));
+  EXPECT_EQ(ResultOf("rows:/x", {"shop_rows"}), "OK");
+  EXPECT_THAT(Stored(model::DesiredStateKey(shop_)), HasSubstr("shop_rows"));
+}
+
 TEST_F(LeftVolumeTest, APreparedVolumeTakesThePlaceWithANotice) {
   DeployWithImageVolume("/x");
   RecordAs(model::DataKind::kNamedVolume, "shop_rows");

@@ -100,7 +100,30 @@ absl::Status CheckSuccessor(const ResolvedDeployment& resolved, const std::strin
       successor->name, "` once")));
 }
 
+std::set<std::string> TargetsOf(const model::ApplicationSpec& application,
+                                const std::string& volume) {
+  std::set<std::string> targets;
+  for (const auto& [name, service] : application.services) {
+    for (const model::MountSpec& mount : service->mounts) {
+      if (mount.source == volume) targets.insert(mount.target);
+    }
+  }
+  return targets;
+}
+
 }  // namespace
+
+std::vector<std::string> VolumesThatMayStartEmpty(const ResolvedDeployment& resolved) {
+  std::vector<std::string> volumes = resolved.request.new_volumes;
+  if (resolved.current == nullptr) return volumes;
+  std::erase_if(volumes, [&](const std::string& name) {
+    const auto record = ValidRecordOf(resolved.view, name);
+    const std::set<std::string> former = TargetsOf(resolved.current->application, name);
+    return record && resolved.view.IsLive(record->host) && !former.empty() &&
+           former != TargetsOf(resolved.request.package.application, name);
+  });
+  return volumes;
+}
 
 absl::Status CheckLeftVolumes(const Context& context, const ResolvedDeployment& resolved) {
   if (resolved.current == nullptr) return absl::OkStatus();

@@ -2,6 +2,9 @@
 // data_checks.h does the same for the directories of the project.
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "cluster/control/deploy/deploy.h"
 
 namespace keelson::control {
@@ -11,5 +14,9 @@ namespace keelson::control {
 // Reports a DataNotice for each other volume that the release no longer mounts.
 // REQUIRES: the request's package has the whole release.
 absl::Status CheckLeftVolumes(const Context& context, const ResolvedDeployment& resolved);
+
+// The request's `new_volumes`, without those that only confirm such a change of their target. The
+// user has just copied the data into them, so no other host may start them empty.
+std::vector<std::string> VolumesThatMayStartEmpty(const ResolvedDeployment& resolved);
 
 }  // namespace keelson::control

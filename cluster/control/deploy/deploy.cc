@@ -207,8 +207,8 @@ Future<Rollout> CommitRelease(const Context& context, const ResolvedDeployment& 
       if (!request.create || !desired.IsStopped(service)) continue;
       desired.created[service] = desired.renewed.contains(service) ? desired.renewed[service] : 0;
     }
-    desired.new_volumes = request.new_volumes;
-    desired.new_volumes_at = request.new_volumes.empty() ? 0 : context.now();
+    desired.new_volumes = VolumesThatMayStartEmpty(resolved);
+    desired.new_volumes_at = desired.new_volumes.empty() ? 0 : context.now();
     desired.copies = request.package.copies;
     desired.mirror_bytes = request.package.mirror_bytes;
     desired.moves.insert(delivered.moves.begin(), delivered.moves.end());

@@ -220,14 +220,32 @@ void AddVolumes(const RestoreScope& scope, model::Millis now, RestoreGroup* grou
   if (scope.application) AddDriverOptions(*scope.application, &move);
 }
 
+absl::Status CheckOtherApplications(const model::ClusterView& view, const std::string& host,
+                                    const std::string& volume, const std::string& directory) {
+  const auto is_there = [&host](const auto* task) { return task->first.host == host; };
+  for (const auto& [app, known] : view.apps()) {
+    const auto tasks = view.TasksOf(app);
+    const bool is_elsewhere = !tasks.empty() && absl::c_none_of(tasks, is_there);
+    if (known.application() == nullptr || is_elsewhere) continue;
+    if (const auto other = OtherDataIn(*known.application(), volume, directory)) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the directory of ", volume, " overlaps with ", *other, " of ", app.str(),
+                       " on ", host, "; restore it on another host, or with restic"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckBoundRestores(const model::ClusterView& view, const model::Move& move) {
   for (const auto& [name, volume] : move.volumes) {
-    if (!BoundDirectoryIn(move, name) ||
-        view.hosts().at(move.to).info->features.contains(kBoundRestoreFeature))
-      continue;
-    return absl::FailedPreconditionError(
-        absl::StrCat("the agent of ", move.to, " is too old to restore ", name,
-                     ", which has driver_opts, or `kvctl upgrade --finalize` has not run"));
+    const auto directory = BoundDirectoryIn(move, name);
+    if (!directory) continue;
+    if (!view.hosts().at(move.to).info->features.contains(kBoundRestoreFeature)) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the agent of ", move.to, " is too old to restore ", name,
+                       ", which has driver_opts, or `kvctl upgrade --finalize` has not run"));
+    }
+    KEELSON_TRY(CheckOtherApplications(view, move.to, name, *directory));
   }
   return absl::OkStatus();
 }

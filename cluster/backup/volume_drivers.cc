@@ -22,7 +22,8 @@ std::optional<std::string> BoundDirectoryOf(model::StringMap options) {
   return std::string(model::WithoutTrailingSlash(options["device"]));
 }
 
-// The restore of `directory` would change this data too, without stopping its services.
+}  // namespace
+
 std::optional<std::string> OtherDataIn(const model::ApplicationSpec& application,
                                        const std::string& volume, const std::string& directory) {
   for (const auto& [name, spec] : application.volumes) {
@@ -38,8 +39,6 @@ std::optional<std::string> OtherDataIn(const model::ApplicationSpec& application
   }
   return std::nullopt;
 }
-
-}  // namespace
 
 bool IsInMemory(const model::ApplicationSpec& application, const std::string& volume) {
   const auto spec = application.volumes.find(volume);

@@ -19,6 +19,11 @@ bool IsInMemory(const model::ApplicationSpec& application, const std::string& vo
 std::optional<std::string> DriverObstacleOf(const model::ApplicationSpec& application,
                                             const std::string& volume);
 
+// Returns the data of the application that the restore of `directory` would change too, without
+// stopping its services. `volume` is the one that is restored.
+std::optional<std::string> OtherDataIn(const model::ApplicationSpec& application,
+                                       const std::string& volume, const std::string& directory);
+
 // The parameters of a restore carry the `driver_opts` of its volumes to the host.
 void AddDriverOptions(const model::ApplicationSpec& application, model::Move* move);
 model::StringMap DriverOptionsIn(const model::Move& move, const std::string& volume);

@@ -99,6 +99,14 @@ TEST_F(RestorePlanTest, AVolumeThatBindsADirectoryIsRestoredByAnAgentThatKnowsHo
   const model::Move move = Plan().value().at(0).move;
   EXPECT_THAT(move.volumes, ElementsAre(::testing::Key("shop_rows")));
   EXPECT_EQ(BoundDirectoryIn(move, "shop_rows"), "/srv/rows");
+
+  const model::AppId bank("bank");
+  model::ApplicationSpec other =
+      Packed("services: {db: {image: db, volumes: ['/srv/rows/bank:/rows']}}").value().application;
+  other.name = bank;
+  Put(model::ReleaseKey(bank, 1), ToJson(model::Release{.number = 1, .application = other}));
+  Put(model::DesiredStateKey(bank), ToJson(model::DesiredState{.release = 1}));
+  EXPECT_THAT(Refusal(), HasSubstr("overlaps with /srv/rows/bank of bank"));
 }
 
 TEST_F(RestorePlanTest, NeitherADeviceNorADirectoryWithOtherDataIsOverwritten) {

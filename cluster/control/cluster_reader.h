@@ -22,8 +22,8 @@ struct ClusterSnapshot {
 // For repeated reads. It remembers whether the user may read the whole cluster.
 class ClusterReader {
  public:
-  // A user with permissions for some applications only sees `app` and the permitted applications
-  // that have tasks. The read fails if that user may not see `app`.
+  // A user with permissions for some applications only sees `app` and the permitted
+  // applications. The read fails if that user may not see `app`.
   explicit ClusterReader(const Context& context, std::optional<AppId> app = std::nullopt)
       : context_(context), app_(std::move(app)) {}
 
@@ -47,7 +47,7 @@ class ClusterReader {
   void Apply(const client::WatchEvent& event);
   // Declares that all events up to `revision` have been applied.
   void set_revision(int64_t revision) { revision_ = revision; }
-  // Adds the applications that have tasks, and that a restricted user may read by now.
+  // Adds the applications that a restricted user may read by now.
   Future<Done> AddPermittedApplications();
   const model::ClusterView& view() const { return view_; }
   const std::vector<client::KeyRange>& ranges() const { return ranges_; }

@@ -15,7 +15,7 @@ cmd_containers() {
   [[ "$*" != *--checks* ]] || programs+=(containers_test)
   build release --target "${programs[@]}"
   if [[ "$*" =~ [\ ,]init || "$*" = *--checks ]]; then  # These scenarios install the packages.
-    need mmdebstrap
+    need mmdebstrap python3-etcd3 python3-kazoo
     cmd_package
   fi
   PYTHONPATH=tests:deploy exec python3 -u -m lab "$@"

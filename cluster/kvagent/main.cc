@@ -48,6 +48,7 @@ absl::StatusOr<client::Identity> Join(const AgentFlags& flags, const std::string
                                        .name = flags.name,
                                        .directory = IdentityDirectory(flags),
                                        .timeout = absl::Seconds(30)});
+    if (joined.ok()) ForgetTwin(flags);
     const bool is_live = absl::IsAlreadyExists(joined.status()) &&
                          absl::StrContains(joined.status().message(), " is running ");
     if (!is_live || absl::Now() > deadline) return joined;
@@ -147,6 +148,7 @@ int RunAgent(AgentFlags flags) {
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);
   // The engine starts some containers at each boot.
   if (IsKnownAsRevoked(flags)) StopContainersOfRevoked(flags);
+  if (IsRefusedTwin(flags)) StopOwnContainers(flags);
   // Names and ports work without the store.
   const bool known = client::LoadIdentity(IdentityDirectory(flags)).ok();
   // The tunnel of a twin would take the original's traffic.

@@ -9,11 +9,18 @@
 
 namespace keelson::agent {
 
+// Whether RefuseTwin has refused this machine, also before a reboot.
+bool IsRefusedTwin(const AgentFlags& flags);
+
+// Ends that refusal, for a machine that has joined with a new token.
+void ForgetTwin(const AgentFlags& flags);
+
 // Whether this machine would give way at its start.
 bool MayBeTwin(const AgentFlags& flags);
 
 // Fails, after stopping this machine's containers and their network, if another machine keeps the
-// host's lease alive. Blocks until a lease of this machine's former agent has ended.
+// host's lease alive, or if IsRefusedTwin. Blocks until a lease of this machine's former agent has
+// ended.
 // REQUIRES: MayBeTwin, and the agent has not started.
 absl::Status RefuseTwin(const AgentFlags& flags, const client::Client& client);
 

@@ -48,7 +48,12 @@ def start_a_copy(site: Provider, original: RentedMachine) -> None:
     wait_until("the copy gives way",
                lambda: "another machine runs as the host" in copy.run("journalctl", "-b", "-u", "kvagent").stdout, 120, 2)
     site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
+    original.sh("test ! -e /var/lib/kvagent/identity/twin; systemctl stop kvagent")
+    copy.sh("systemctl stop kvagent; rm -f /run/kvagent/twin; sleep 15; systemctl start kvagent; sleep 10")
+    require(":7600" not in copy.run("ss", "-Hltn").stdout, "the copy has started while the original is away")
     copy.power_off()
+    original.sh("systemctl start kvagent")
+    site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
 
 
 def change_address(site: Provider, machine: RentedMachine) -> None:

@@ -53,7 +53,7 @@ struct MemberCheck {
       evidence = "1 % of the syncs of its log exceed the range of its histogram";
     Problem& problem = Add(Kind::kMemberSlow, "disk", bound >= kBadSync, evidence,
                            "Move the data directory to a faster or a dedicated disk: stop kvd, "
-                           "copy the data, and mount the disk at the former path.");
+                           "copy its parent (/var/lib/keelson), and mount the disk at that path.");
     problem.alert_after = kSettledAfter;
     problem.quiet |= !figures.syncs_are_recent;  // Such an alert would outlast its cause.
   }

@@ -57,6 +57,21 @@ restore_secret() { lock; put $etc/cluster.secret 400 keelson "$1"; }
 restart_member() { systemctl --quiet enable kvd; systemctl --no-block restart kvd; }
 start_member() { systemctl --quiet enable kvd; systemctl --no-block start kvd; }
 
+# A mount point cannot be renamed, so it is copied and emptied.
+set_data_aside() {
+  if [ -L $data ] || ! mountpoint -q $data; then mv $data $data.removed; return; fi
+  rm -rf $data.partial
+  if ! cp -a $data/. $data.partial; then
+    rm -rf $data.partial $etc/copied.jaas $etc/cluster.secret
+    fail "cannot copy $data, which needs $(du -sh $data/ | cut -f 1) of free space in ${data%/*}"
+  fi
+  sync -f $data.partial
+  mv $data.partial $data.removed
+  sync ${data%/*}
+  find $data -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf {} +
+  sync $data
+}
+
 # REQUIRES: the store does not list this machine as a member.
 retire_member() {
   local number=1
@@ -68,7 +83,7 @@ retire_member() {
     # An earlier copy may hold writes that a restored quorum has lost.
     while [ -e $data.removed.$number ]; do number=$((number + 1)); done
     [ ! -e $data.removed ] || mv $data.removed $data.removed.$number
-    mv $data $data.removed
+    set_data_aside
   fi
   if [[ ${member_data%/} != "$data" || -n $member_log ]]; then
     # Data on another disk stays there. Without the setting, no later member finds it.

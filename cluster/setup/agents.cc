@@ -34,7 +34,8 @@ absl::Status StartAgent(const Context& context, const client::Client& client,
     if (!machine.named) return absl::OkStatus();
   }
   const std::string role = members.Includes(machine) || former == "manager" ? "manager" : "host";
-  if (former != role || !machine.facts.has_identity) {
+  KEELSON_TRY_VALUE(identity, machine.Call({"identity_state"}));
+  if (former != role || identity.starts_with("damaged")) {
     context.progress(absl::StrCat(place.name, ": joining as a ", role));
     KEELSON_TRY(machine.Run({"forget_identity"}));
     // A name cannot change its role.

@@ -3,10 +3,10 @@
 # Prints the name that the files for this machine have.
 architecture() { if [ "$(installer)" = apt ]; then dpkg --print-architecture; else uname -m; fi; }
 
-# A crash or a full disk may have left a file empty. The agent then needs a new token.
-has_whole_identity() {
+# Prints "damaged" if a file is missing, or empty after a crash. The agent then needs a new token.
+identity_state() {
   local part
-  for part in ca cert key; do grep -qs -e '^-----END' $identity/$part.pem || return 1; done
+  for part in ca cert key; do grep -qs -e '^-----END' $identity/$part.pem || echo damaged; done
 }
 
 # Prints one fact on each line, for facts.cc.
@@ -29,7 +29,7 @@ survey() {
   [ ! -s $etc/cluster.secret ] || echo secret
   ! grep -qs '^[^#]*cluster-secret-file' $etc/kvd.yaml || echo member-settings
   [ -z "$(find "${member_log:-$member_data}/" -name '*.wal' -print -quit 2>/dev/null)" ] || echo member-data
-  ! has_whole_identity || echo identity
+  [ ! -f $identity/cert.pem ] || echo identity
   [ ! -f $etc/kvagent.conf ] || echo agent-settings
 }
 

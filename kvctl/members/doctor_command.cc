@@ -71,15 +71,16 @@ double MetricOf(const MemberFacts& one, const char* name) {
 }
 
 // Single members with the same settings have the same ids, so only the processes differ.
-bool AreSeparateStores(const MemberFacts& a, const MemberFacts& b) {
+bool AreSeparateStores(const MemberFacts& a, const MemberFacts& b, bool is_single) {
   if (!a.status || !b.status) return false;
   // Clients may know both a primary and its standby.
   if (MetricOf(a, "keelson_follow_mode") != 0 || MetricOf(b, "keelson_follow_mode") != 0)
     return false;
   if (a.status->header.cluster_id != b.status->header.cluster_id) return true;
   constexpr char kStart[] = "process_start_time_seconds";
-  return a.status->header.member_id == b.status->header.member_id && a.metrics && b.metrics &&
-         MetricOf(a, kStart) != MetricOf(b, kStart);
+  // A load balancer may take the status and the metrics from different members.
+  return is_single && a.status->header.member_id == b.status->header.member_id && a.metrics &&
+         b.metrics && MetricOf(a, kStart) != MetricOf(b, kStart);
 }
 
 // The other checks see only the cluster of the first endpoint that responds.
@@ -87,8 +88,9 @@ void AddSeparateStores(const Invocation& invocation, const std::vector<MemberFac
                        std::vector<Finding>& findings) {
   if (invocation.endpoints().size() < 2) return;
   for (const MemberFacts& other : SurveyOtherEndpoints(invocation, {}, members)) {
-    const auto member = std::ranges::find_if(
-        members, [&other](const MemberFacts& one) { return AreSeparateStores(one, other); });
+    const auto member = std::ranges::find_if(members, [&](const MemberFacts& one) {
+      return AreSeparateStores(one, other, members.size() == 1);
+    });
     if (member == members.end()) continue;
     findings.push_back(
         {Level::kFailure, "endpoints", "",

@@ -16,11 +16,23 @@
 namespace keelson::kvctl {
 namespace {
 
-// Returns nothing if the endpoints need no change. A name may be a load balancer's, and stays.
-std::optional<std::set<std::string>> RefreshedEndpoints(
-    const std::vector<std::string>& endpoints, const std::vector<client::Member>& members) {
+// A name may be a load balancer's, and a loopback address a tunnel's that is closed at the moment.
+bool IsFormerMember(const client::Client& client, const std::string& endpoint,
+                    uint64_t cluster_id) {
+  const std::string address(absl::StripPrefix(endpoint, "https://"));
+  if (address.find_first_not_of("0123456789.:") != std::string::npos || address.starts_with("127."))
+    return false;
+  const auto status = client.maintenance().Status(endpoint);
+  return !status.ok() || status->header.cluster_id != cluster_id;
+}
+
+// Returns nothing if the endpoints need no change.
+std::optional<std::set<std::string>> RefreshedEndpoints(const client::Client& client,
+                                                        const std::vector<std::string>& endpoints) {
+  const auto list = client.cluster().List();
+  if (!list.ok()) return std::nullopt;
   std::set<std::string> present;
-  for (const client::Member& member : members) {
+  for (const client::Member& member : list->members) {
     if (!member.is_learner) present.insert(member.client_urls.begin(), member.client_urls.end());
   }
   std::set<std::string> refreshed = present;
@@ -30,7 +42,7 @@ std::optional<std::set<std::string>> RefreshedEndpoints(
     const std::string address(absl::StripPrefix(endpoint, "https://"));
     if (present.contains("https://" + address)) {
       has_member = true;
-    } else if (address.find_first_not_of("0123456789.:") == std::string::npos) {
+    } else if (IsFormerMember(client, endpoint, list->header.cluster_id)) {
       has_former = true;
     } else {
       refreshed.insert(endpoint);
@@ -75,8 +87,7 @@ void RefreshProfile(const ParsedFlags& flags, const Environment& environment) {
   const auto client = client::Client::Create(
       {.endpoints = endpoints, .timeout = flags.Duration("dial-timeout"), .tls = TlsOf(flags)});
   if (!client.ok()) return;
-  const auto list = (*client)->cluster().List();
-  const auto refreshed = list.ok() ? RefreshedEndpoints(endpoints, list->members) : std::nullopt;
+  const auto refreshed = RefreshedEndpoints(**client, endpoints);
   if (!refreshed) return;
   const std::string text = absl::StrJoin(*refreshed, ",");
   const absl::Status saved = SaveProfile(ProfilesPath(environment.variables), name,

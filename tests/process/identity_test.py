@@ -105,11 +105,16 @@ class IdentityTest(TlsMembers):
         self.start_all("12s")
         profile = self.dir / ".config/keelson/kvctl.conf"
         last = self.endpoints("https", ["m3"])
-        former = f"https://127.0.0.1:{self.peers['m3']}"  # No member serves clients there.
-        profile.write_text(profile.read_text().replace(last, former))
+        # 0.0.0.0 reaches this machine, and is no loopback address.
+        former = f"https://0.0.0.0:{self.peers['m3']}"  # No member serves clients there.
+        balancer = f"https://0.0.0.0:{self.clients['m1']}"
+        closed_tunnel = f"https://127.0.0.1:{self.peers['m3']}"
+        profile.write_text(profile.read_text().replace(last, f"{former},{balancer},{closed_tunnel}"))
         self.wait("the profile has the member",
                   lambda: self.run_kvctl(*TIMEOUTS, "get", "a") and last in profile.read_text())
         self.assertNotIn(former, profile.read_text())
+        self.assertIn(balancer, profile.read_text())
+        self.assertIn(closed_tunnel, profile.read_text())
         self.kvctl("put", "a", "1")
 
     def test_a_renewal_keeps_the_owner_and_the_mode_of_the_files(self) -> None:

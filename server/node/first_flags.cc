@@ -81,11 +81,12 @@ std::string DescribeIgnoredFlags(const NodeOptions& options, const Identity& ide
                     "members, with this --initial-cluster");
   } else if (moved) {
     const std::string urls = absl::StrJoin(options.peer_urls, ",");
+    absl::StrAppend(&text,
+                    ". A change of address needs a quorum, so if most members have moved, restore "
+                    "their addresses, or continue as after the loss of the majority");
     absl::StrAppend(&text, ". The others reach this member at ", absl::StrJoin(known, ","),
                     "; if that is now ", urls, ", type: kvctl member update ",
-                    Hex(identity.member.value()), " --peer-urls ", urls,
-                    ". That command needs a quorum. If most members have moved, restore their "
-                    "addresses, or continue as after the loss of the majority");
+                    Hex(identity.member.value()), " --peer-urls ", urls);
   }
   return text;
 }

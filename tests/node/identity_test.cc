@@ -130,7 +130,9 @@ TEST_F(IdentityTest, WhatIsIgnoredOfAFirstStartsFlagsIsSaidAndHowToMove) {
   options_.peer_urls = {"http://moved:1"};
   EXPECT_THAT(
       said(first),
-      EndsWith("--initial-cluster-token, --initial-advertise-peer-urls. The others reach this "
+      EndsWith("--initial-cluster-token, --initial-advertise-peer-urls. A change of address needs "
+               "a quorum, so if most members have moved, restore their addresses, or continue as "
+               "after the loss of the majority. The others reach this "
                "member at http://a:1; if that is now http://moved:1, type: kvctl member "
                "update " +
                Hex(identity.member.value()) + " --peer-urls http://moved:1"));

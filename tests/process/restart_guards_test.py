@@ -248,7 +248,7 @@ class RestartGuardsTest(TlsMembers):
         self.kill_all()
         self.clients["m1"], self.peers["m1"] = self.clients["m3"], self.peers["m3"]
         self.serve("m1")
-        self.assertIn("That command needs a quorum", self.log("m1"))
+        self.assertIn("address needs a quorum", self.log("m1"))
         self.assertIn("If most members have new addresses", self.ask("m1", "doctor").stdout)
         self.serve("m1", FORCE)
         self.expect_value("m1", "kept")

@@ -116,7 +116,7 @@ const Key* RowOf(const Key& map, std::string_view name) {
 }
 
 Verdict Judge(const Key& key, const Node& value) {
-  const Verdict judged = key.judge != nullptr ? key.judge(value) : Verdict{};
+  Verdict judged = key.judge != nullptr ? key.judge(value) : Verdict{};
   if (judged.fate != Verdict::Fate::kApplied || *key.why_not == '\0') return judged;
   return {Verdict::Fate::kNotApplied, key.why_not};
 }

@@ -55,7 +55,7 @@ class RestrictedUserTest : public ControlTest {
   void Administer(const std::string& method, const google::protobuf::MessageLite& request) {
     std::optional<absl::Status> end;
     link_->Unary({.endpoint = "m1:1", .method = "/etcdserverpb.Auth/" + method},
-                 request.SerializeAsString(), [&end](CallEnd got) { end = got.status; });
+                 request.SerializeAsString(), [&end](const CallEnd& got) { end = got.status; });
     RunUntil([&end] { return end.has_value(); });
     EXPECT_EQ(end, absl::OkStatus()) << method;
   }
@@ -169,6 +169,7 @@ TEST_F(RestrictedUserTest, APlanIsThatOfAnAdmin) {
   const auto plan_of = [this](const Context& context, const std::string& image) {
     const Plan plan = Value(PlanDeployment(context, {.package = WithRows(image)}));
     std::vector<std::string> lines;
+    lines.reserve(plan.steps.size());
     for (const auto& [action, one] : plan.steps)
       lines.push_back(absl::StrCat(static_cast<int>(action), " ", one.service(), " ", one.host));
     for (const PlannedVolume& volume : plan.volumes) lines.push_back(volume.mount.name);

@@ -169,7 +169,7 @@ class LeftVolumeTest : public ProjectDataTest {
     compose::MemoryFiles disk = compose::ShopFiles(files);
     return compose::Pack(compose::LoadShop(files, {}), disk).value();
   }
-  std::string ResultOf(const std::string& mounts, std::vector<std::string> fresh = {}) {
+  std::string ResultOf(const std::string& mounts, const std::vector<std::string>& fresh = {}) {
     const auto result = Await(Deploy(context_, {.package = With(mounts), .new_volumes = fresh}));
     return result.status().ToString();
   }

@@ -52,7 +52,7 @@ def start_a_copy(site: Provider, original: RentedMachine) -> None:
     copy.sh("systemctl stop kvagent; rm -f /run/kvagent/twin; sleep 15; systemctl start kvagent; sleep 10")
     require(":7600" not in copy.run("ss", "-Hltn").stdout, "the copy has started while the original is away")
     copy.power_off()
-    original.sh("systemctl start kvagent")
+    site.kvctl("node", "add", original.login)  # This starts the agent, and waits until it is ready.
     site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
 
 

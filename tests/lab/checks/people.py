@@ -105,8 +105,7 @@ def rights_count(lab: Lab, count: int) -> str:
     return f"{len(expected) * len(people) * 2} attempts"
 
 
-@check("directory-permissions", "the data directories of an application are open to its users, and only to them",
-       calm=True)
+@check("directory-permissions", "the data directories of an application are open to its users, and only to them")
 def directories_have_owners(lab: Lab, _: int) -> str:
     services = '  web: {<<: *base, volumes: ["./rows:/rows"]}\n'
     shop, other = (with_files(Project(lab, name, services), {"rows/row": name}) for name in ("own", "own_eu"))
@@ -133,7 +132,7 @@ def directories_have_owners(lab: Lab, _: int) -> str:
     return ""
 
 
-@check("deployer-view", "a user who may only deploy sees the mounts and hooks of their containers", calm=True)
+@check("deployer-view", "a user who may only deploy sees the mounts and hooks of their containers")
 def deployer_sees_specs(lab: Lab, _: int) -> str:
     shop = Project(lab, "seen", """
   web: {<<: *base, volumes: ["data:/data"]}

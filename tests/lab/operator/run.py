@@ -11,7 +11,7 @@ from lab.commands import Failure, say
 from lab.operator import application_tasks, data_tasks, edge_tasks, host_tasks, store_tasks  # noqa: F401 (They declare tasks.)
 from lab.operator.applications import Application
 from lab.operator.doctor import Doctor
-from lab.operator.faults import BRIEF, FAULTS
+from lab.operator.faults import BRIEF, FAULTS, full_disk
 from lab.operator.ledgers import Span, clock
 from lab.operator.tasks import TASKS, Task, Turn
 from lab.operator.typist import Typist
@@ -99,9 +99,13 @@ class Run:
         head_start = chance.uniform(0, 4) if chance.random() < 0.6 else -chance.uniform(0, min(seconds, 40))
         steps, end = fault(self._world, random.Random(chance.random())), time.monotonic() + seconds
 
+        def fits(task: Task) -> bool:
+            # As the manual says, the trash keeps nothing on a full disk.
+            return not task.is_a_fault and not (fault is full_disk and task.steps is data_tasks.delete_by_mistake)
+
         def work() -> None:
             for count in itertools.takewhile(lambda count: count == 1 or time.monotonic() < end, itertools.count(1)):
-                self._prepare(chance, f"{label}-{count}", self._draw_task(chance, lambda one: not one.is_a_fault),
+                self._prepare(chance, f"{label}-{count}", self._draw_task(chance, fits),
                               chance.choice(self._world.applications))()
 
         self._world.disturbance.announce()

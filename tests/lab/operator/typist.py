@@ -10,6 +10,7 @@ from lab.operator.tasks import Request, Task, Turn
 from lab.operator.world import eventually
 
 RECOVERY = 240  # seconds after the end of a fault, within which a command has to succeed
+NOT_FOUND = 3
 SIGNALLED = 128
 INTERRUPTED = (130, 143)
 # The messages of a command whose work an earlier attempt has done.
@@ -56,7 +57,7 @@ class Typist:
         if mistake == "twice":
             began = time.monotonic()
             done = self.type(request.line, request.stdin)
-            if done.returncode != 0 and not request.refused and not DONE_BEFORE.search(done.stderr):
+            if done.returncode != 0 and not request.refused and not was_done_before(done):
                 require(self._world.disturbance.has_disturbed(began), f"a second time fails {report(request.line, done)}")
                 done = self._repeat(request)
             self._verify(request, done, began)
@@ -66,7 +67,7 @@ class Typist:
         self._world.disturbance.await_calm()
         deadline = time.monotonic() + RECOVERY
         while (done := self.type(request.line, request.stdin)).returncode != 0:
-            if DONE_BEFORE.search(done.stderr) and holds(request):
+            if was_done_before(done) and holds(request):
                 break
             require(time.monotonic() < deadline, f"no repetition helps {report(request.line, done)}")
             time.sleep(10)
@@ -86,6 +87,10 @@ class Typist:
                 eventually(request.holds, RECOVERY)
             except Failure as late:
                 raise Failure(f"after the fault: {late}\nafter {report(request.line, done)}") from None
+
+
+def was_done_before(done: Done) -> bool:
+    return done.returncode == NOT_FOUND or bool(DONE_BEFORE.search(done.stderr))
 
 
 def holds(request: Request) -> bool:

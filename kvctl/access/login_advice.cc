@@ -80,7 +80,8 @@ void WarnOfSingleEndpoint(const Invocation& invocation, const client::TlsOptions
 }
 
 void RefreshProfile(const ParsedFlags& flags, const Environment& environment) {
-  const std::string name = flags.String("profile").empty() ? "default" : flags.String("profile");
+  // In the commands for projects, --profile is Compose's.
+  const std::string name = flags.String("context").empty() ? "default" : flags.String("context");
   Settings profile = LoadProfiles(environment).value_or(Profiles()).named[name];
   const std::vector<std::string> endpoints = SplitAddresses({profile["endpoints"]});
   if (endpoints.size() < 2 || profile["identity"] != IdentityOf(flags)) return;

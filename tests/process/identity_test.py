@@ -110,8 +110,9 @@ class IdentityTest(TlsMembers):
         balancer = f"https://0.0.0.0:{self.clients['m1']}"
         closed_tunnel = f"https://127.0.0.1:{self.peers['m3']}"
         profile.write_text(profile.read_text().replace(last, f"{former},{balancer},{closed_tunnel}"))
+        # `ps` has a flag --profile of its own.
         self.wait("the profile has the member",
-                  lambda: self.run_kvctl(*TIMEOUTS, "get", "a") and last in profile.read_text())
+                  lambda: self.run_kvctl(*TIMEOUTS, "ps", "-p", "shop") and last in profile.read_text())
         self.assertNotIn(former, profile.read_text())
         self.assertIn(balancer, profile.read_text())
         self.assertIn(closed_tunnel, profile.read_text())

@@ -45,11 +45,19 @@ def start_a_copy(site: Provider, original: RentedMachine) -> None:
     shutil.rmtree(copy.disk / "srv/changes")
     run("cp", "-a", original.disk / "srv/changes", copy.disk / "srv/changes", check=False, timeout=300)
     copy.power_on()
-    wait_until("the copy gives way",
-               lambda: "another machine runs as the host" in copy.run("journalctl", "-b", "-u", "kvagent").stdout, 120, 2)
+
+    def refusals() -> int:
+        return copy.run("journalctl", "-b", "-u", "kvagent").stdout.count("another machine runs as the host")
+
+    wait_until("the copy gives way", refusals, 120, 2)
     site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
-    original.sh("test ! -e /var/lib/kvagent/identity/twin; systemctl stop kvagent")
-    copy.sh("systemctl stop kvagent; rm -f /run/kvagent/twin; sleep 15; systemctl start kvagent; sleep 10")
+    require(not original.path("/var/lib/kvagent/identity/twin").exists(), "the original counts as a copy")
+    original.run("systemctl", "stop", "kvagent")
+    copy.sh("systemctl stop kvagent && rm -f /run/kvagent/twin")  # A reboot removes that file, too.
+    wait_until("the original is lost", lambda: " lost " in site.kvctl("node", "ls", check=False).stdout, 90, 1)
+    earlier = refusals()
+    copy.run("systemctl", "start", "kvagent")
+    wait_until("the copy refuses again", lambda: refusals() > earlier, 60, 1)
     require(":7600" not in copy.run("ss", "-Hltn").stdout, "the copy has started while the original is away")
     copy.power_off()
     site.kvctl("node", "add", original.login)  # This starts the agent, and waits until it is ready.

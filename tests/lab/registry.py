@@ -15,6 +15,8 @@ MANIFEST_TYPE = f"{MEDIA_TYPE}.distribution.manifest.v2+json"
 
 def start_registry(user: Machine) -> None:
     """Afterwards every engine of the lab can pull REGISTRY/library/postgres:15 and the others."""
+    if user.runs("lab-registry"):  # An earlier check of this lab has started it.
+        return
     directory = images()
     user.write("/etc/lab-registry.yml", json.dumps({
         "version": "0.1", "http": {"addr": REGISTRY},

@@ -153,13 +153,11 @@ void LeaseDesk::Finish(uint64_t sequence, const absl::Status& status, LeaseWord 
   if (const auto asked = asked_.Take(sequence)) asked->done(status, word);
 }
 
-void LeaseDesk::OnAppended(std::span<const raft::Entry> entries) {
-  for (const raft::Entry& entry : entries) {
-    const std::optional<int64_t> lease = LikelyEndedLease(entry.bytes());
-    if (!lease) continue;
-    unapplied_ends_.emplace_back(entry.index, *lease);
-    ending_.insert(*lease);
-  }
+void LeaseDesk::OnAppended(raft::Index index, std::string_view entry) {
+  const std::optional<int64_t> lease = LikelyEndedLease(entry);
+  if (!lease) return;
+  unapplied_ends_.emplace_back(index, *lease);
+  ending_.insert(*lease);
 }
 
 void LeaseDesk::OnAppliedUpTo(raft::Index index) {

@@ -7,12 +7,11 @@
 #include <functional>
 #include <map>
 #include <set>
-#include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "raft/entry.h"
 #include "raft/types.h"
 #include "server/apply/applier.h"
 #include "server/lease/lease_table.h"
@@ -76,8 +75,9 @@ class LeaseDesk {
   void OnQuestion(raft::NodeId from, const LeaseQuestion& question);
   void OnAnswer(const LeaseAnswer& answer);
 
-  // This member, as the leader, has appended `entries` to its log.
-  void OnAppended(std::span<const raft::Entry> entries);
+  // This member, as the leader, has appended `entry` to its log. Call it at once, because a tick
+  // may follow in the same turn.
+  void OnAppended(raft::Index index, std::string_view entry);
   // From the apply step.
   void OnAppliedUpTo(raft::Index index);
   void OnApplied(const std::vector<LeaseChange>& changes);

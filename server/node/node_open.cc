@@ -125,7 +125,7 @@ void Node::Impl::MakeControllers(const Recovered& recovered) {
                                    *snapshot_sender, *own_entries, *store_switch, *repair, *feed},
                 recovered.unwritable_generation);
   writes.emplace(context, WriteIntake::Parts{*core, machine, *keeper, *proposals, cluster_clock,
-                                             *feed, *outbox, *space});
+                                             *feed, *outbox, *space, *leases});
   health.emplace(
       context, StoreHealth::Parts{*guard, *core, machine, *proposals, *reads, *lease_table, *leases,
                                   *watches, *snapshot_sender, *repair_sender, *own_entries, *repair,

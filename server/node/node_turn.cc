@@ -59,7 +59,6 @@ void Node::Impl::TakeReady(raft::Ready ready) {
   if (ready.round_confirmed) outbox->RoundConfirmed();
   outbox->SendRaft(std::move(ready.messages));
   if (ready.persist) {
-    if (core->IsLeader()) leases->OnAppended(ready.persist->entries);
     applier->Expect(ready.persist->entries);
     journal->Add(*std::move(ready.persist), std::move(ready.messages_after_persist));
   } else {

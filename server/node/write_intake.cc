@@ -260,7 +260,10 @@ Proposals::Attempt WriteIntake::AppendProposal(const Proposals::Payload& payload
 }
 
 absl::StatusOr<raft::EntryId> WriteIntake::ProposeWithTime(Proposals::Payload payload) {
-  return parts_.core.Propose(WithEntryTime(std::move(payload), parts_.cluster_clock.EncodedNow()));
+  payload = WithEntryTime(std::move(payload), parts_.cluster_clock.EncodedNow());
+  auto proposed = parts_.core.Propose(payload);
+  if (proposed.ok()) parts_.leases.OnAppended(proposed->index, *payload);
+  return proposed;
 }
 
 }  // namespace keelson::server

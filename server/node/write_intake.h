@@ -9,6 +9,7 @@
 
 #include "raft/core.h"
 #include "server/node/cluster_clock.h"
+#include "server/node/lease_desk.h"
 #include "server/node/machine.h"
 #include "server/node/node_context.h"
 #include "server/node/proposals.h"
@@ -38,6 +39,7 @@ class WriteIntake {
     StoreFeed& feed;
     RaftOutbox& outbox;
     SpacePolicy& space;
+    LeaseDesk& leases;
   };
   WriteIntake(NodeContext& context, const Parts& parts) : context_(context), parts_(parts) {}
 

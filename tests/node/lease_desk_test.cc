@@ -171,10 +171,7 @@ TEST_F(LeaseDeskTest, ALeaseWhoseRevocationIsInTheLogGetsNoCheckpoint) {
   Lead();
   v1::LogEntry revoke;
   revoke.mutable_lease_revoke()->set_id(7);
-  const raft::Entry entry =
-      raft::MakeEntry({raft::Term(1), raft::Index(9)}, raft::EntryType::kNormal,
-                      std::make_shared<const std::string>(revoke.SerializeAsString()));
-  desk_.OnAppended({&entry, 1});
+  desk_.OnAppended(raft::Index(9), revoke.SerializeAsString());
   for (int i = 0; i < 350; ++i) Tick(milliseconds(100));
   EXPECT_THAT(checkpoints_, ElementsAre(::testing::StartsWith("8:")));
 }

@@ -266,6 +266,10 @@ void SimMember::Receive(std::function<void()> task) {
   process_->loop.TurnAt(world_.now(), std::move(task), SimLoop::Source::kClients);
 }
 
+void SimMember::Inject(raft::NodeId from, server::PeerMessage message) {
+  process_->port->Inject(from, std::move(message));
+}
+
 void SimMember::ReceiveTogether(const std::function<void()>& send) {
   std::vector<std::function<void()>> tasks;
   together_ = &tasks;

@@ -96,6 +96,8 @@ class SimMember {
   void Receive(std::function<void()> task);
   // All calls that `send` makes arrive in the same turn.
   void ReceiveTogether(const std::function<void()>& send);
+  // Hands the node a peer's message at once, and does not end the turn. REQUIRES: up.
+  void Inject(raft::NodeId from, server::PeerMessage message);
   // How late a client hears of an answer.
   static constexpr Duration kOnTheWay = std::chrono::microseconds(20);
   // How wrong the rate of a machine's clock may be: what Freshness::kDriftDivisor allows.

@@ -31,6 +31,9 @@ class SimPort final : public server::PeerNetwork {
   void Flush() override;
   // How many frames wait for Flush. None may at the end of a turn.
   size_t unsent() const { return unsent_.size(); }
+  void Inject(raft::NodeId from, server::PeerMessage message) const {
+    events_.on_message(from, std::move(message));
+  }
 
  private:
   friend class SimNetwork;

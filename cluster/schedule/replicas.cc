@@ -253,7 +253,21 @@ class ServiceReplicas {
                         [](const SlotTask& task) { return task.current && task.ready(); });
   }
 
+  // A one-off that runs again must find the data that it prepares, which a service between the two
+  // does not prove: that one may have stayed ready.
+  std::optional<std::string> UnmetDependencyOfRerun() const {
+    const model::RolloutStatus& status = input_.rollout.status();
+    if (IsUnderWay(status) && status.new_volumes.empty()) return {};
+    if (!IsAwaitedOneOff(service_.service().name, input_.table)) return {};
+    for (const ServiceSlots* const one : WithAllDependencies(service_, input_.table)) {
+      if (auto unmet = UnmetDependency(one->service(), input_.table, status, result_.failures))
+        return unmet;
+    }
+    return {};
+  }
+
   std::optional<std::string> ReasonToWait(const Slot& slot) const {
+    if (auto unmet = UnmetDependencyOfRerun()) return unmet;
     if (AwaitsDependencies(slot)) {
       auto unmet = UnmetDependency(service_.service(), input_.table, input_.rollout.status(),
                                    result_.failures);

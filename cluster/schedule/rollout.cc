@@ -367,4 +367,13 @@ std::optional<std::string> UnmetDependency(const Service& service, const SlotTab
   return std::nullopt;
 }
 
+bool IsAwaitedOneOff(const std::string& name, const SlotTable& table) {
+  return absl::c_any_of(table.services, [&](const auto& other) {
+    const auto& needs = other.second.service().spec->depends_on;
+    const auto found = needs.find(name);
+    return found != needs.end() &&
+           found->second.condition == model::Dependency::Condition::kCompleted;
+  });
+}
+
 }  // namespace keelson::schedule

@@ -95,4 +95,7 @@ std::optional<std::string> UnmetDependency(const Service& service, const SlotTab
                                            const model::RolloutStatus& rollout,
                                            const std::map<std::string, std::string>& failures);
 
+// Whether another service waits for this one to complete.
+bool IsAwaitedOneOff(const std::string& name, const SlotTable& table);
+
 }  // namespace keelson::schedule

@@ -86,23 +86,16 @@ bool IsAbandoned(const AppTask& task, const VolumeIndex& index) {
 }
 
 // The data of the services that `service` depends on, directly or through others.
-std::vector<model::DataMount> DataOfDependencies(const model::AppId& app, const Service& service,
+std::vector<model::DataMount> DataOfDependencies(const model::AppId& app,
+                                                 const ServiceSlots& service,
                                                  const SlotTable& table, const VolumeIndex& index) {
   std::vector<model::DataMount> data;
-  std::set<std::string> seen = {service.name};
-  for (std::vector<const Service*> next = {&service}; !next.empty();) {
-    const Service& dependent = *next.back();
-    next.pop_back();
-    for (const auto& [name, dependency] : dependent.spec->depends_on) {
-      const auto found = table.services.find(name);
-      if (found == table.services.end() || !seen.insert(name).second) continue;
-      const ServiceSlots& other = found->second;
-      next.push_back(&other.service());
-      if (other.service().global) continue;
-      for (const Slot& slot : other.slots) {
-        for (model::DataMount& mount : DataOfSlot(*other.plan, {{app, name}, slot.number}, index))
-          data.push_back(std::move(mount));
-      }
+  for (const ServiceSlots* const other : WithAllDependencies(service, table)) {
+    const std::string& name = other->service().name;
+    if (name == service.service().name || other->service().global) continue;
+    for (const Slot& slot : other->slots) {
+      for (model::DataMount& mount : DataOfSlot(*other->plan, {{app, name}, slot.number}, index))
+        data.push_back(std::move(mount));
     }
   }
   return data;
@@ -133,7 +126,7 @@ bool LosesResult(const AppTask& task, const ServiceSlots& service, const SlotTab
   // The task would otherwise repeat for as long as the dependency finds no host.
   const bool is_older = task.allocation->since < std::max(rollout.since, rollout.new_volumes_at);
   return absl::c_any_of(
-      DataOfDependencies(task.allocation->app(), service.service(), table, placement.volumes()),
+      DataOfDependencies(task.allocation->app(), service, table, placement.volumes()),
       [&](const model::DataMount& mount) { return starts_empty(mount, is_older); });
 }
 
@@ -283,6 +276,19 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
     for (const Slot& slot : service.slots) Count(slot, rollout, service);
   }
   return table;
+}
+
+std::vector<const ServiceSlots*> WithAllDependencies(const ServiceSlots& service,
+                                                     const SlotTable& table) {
+  std::vector<const ServiceSlots*> all = {&service};
+  std::set<std::string> seen = {service.service().name};
+  for (size_t next = 0; next < all.size(); ++next) {
+    for (const auto& [name, dependency] : all[next]->service().spec->depends_on) {
+      const auto found = table.services.find(name);
+      if (found != table.services.end() && seen.insert(name).second) all.push_back(&found->second);
+    }
+  }
+  return all;
 }
 
 }  // namespace keelson::schedule

@@ -76,4 +76,8 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
 // "web on h1: ended with 1"
 std::string FailureOf(const AppTask& task);
 
+// Returns the service, followed by those that it depends on, directly or through others.
+std::vector<const ServiceSlots*> WithAllDependencies(const ServiceSlots& service,
+                                                     const SlotTable& table);
+
 }  // namespace keelson::schedule

@@ -207,7 +207,10 @@ TEST_F(RemovedOneOffTest, ItRunsAgainOnceItsVolumeIsGivenUp) {
 
 TEST_F(RemovedOneOffTest, TheResultLeavesTogetherWithTheDataOfADependency) {
   CompleteAndRemove(WithDatabase("api"));
-  EXPECT_THAT(OnH1(), ElementsAre("api", "migrate", "web"));
+  EXPECT_THAT(OnH1(), ElementsAre("api", "web")) << "it needs the database";
+  Value(RemoveVolumeCopies(context_, Value(ListVolumes(context_)), Disposal::kPurge));
+  Settle();
+  EXPECT_THAT(OnH1(), ElementsAre("api", "db", "migrate", "web"));
 }
 
 TEST_F(RemovedOneOffTest, ItRunsAgainIfTheVolumeOfADependencyStartsEmpty) {
@@ -218,16 +221,19 @@ TEST_F(RemovedOneOffTest, ItRunsAgainIfTheVolumeOfADependencyStartsEmpty) {
   EXPECT_THAT(OnH1(), ElementsAre("api", "db", "migrate", "web"));
 }
 
-TEST_F(RemovedOneOffTest, ItRunsOnlyOnceWhileAnIndirectDependencyWaitsForItsNewVolume) {
+TEST_F(RemovedOneOffTest, ItRunsOnceAfterAnIndirectDependencyHasGotItsNewVolume) {
   const compose::Package package = WithDatabase("api", "node.hostname != h1");
   CompleteAndLose(package);
   Settle();
   Value(Deploy(context_, {.package = package, .new_volumes = {"shop_rows"}}));
   Settle();
-  ASSERT_THAT(OnH1(), ElementsAre("api", "migrate", "web"));
-  hosts_[0]->End(hosts_[0]->engine().Find("shop-migrate-1")->id, 0);
+  ASSERT_THAT(OnH1(), ElementsAre("api", "web"));
+  Value(CordonHost(context_, "h1"));
+  AddHost();
+  EndMigration(0);
   Settle();
-  EXPECT_THAT(OnH1(), ElementsAre("api", "web"));
+  EXPECT_EQ(hosts_[2]->engine().Find("shop-db-1")->status, "running");
+  EXPECT_EQ(hosts_[2]->engine().Find("shop-migrate-1")->status, "exited");
 }
 
 TEST_F(RemovedOneOffTest, AKeptResultEndsIfADependencyLosesItsVolumeOnAnotherHost) {

@@ -1,8 +1,24 @@
 # Probes the paths between machines.
 
+is_taken() { [ -n "$(ss -Hln "--${1%/*}" "sport = :${1#*/}")" ]; }
+
+# A program that an interrupted kvctl has just started would exit if a probe took one of its ports.
+await_own_listeners() {
+  local port unit until=$((SECONDS + 15))
+  for port in "$@"; do
+    unit=kvagent
+    [[ $port != tcp/23* ]] || unit=kvd
+    while [[ $port = tcp/* && $(systemctl is-active $unit) = activ* ]] && ! is_taken "$port"; do
+      ((SECONDS < until)) || return 0
+      sleep 0.1
+    done
+  done
+}
+
 # listen ADDRESS PROTOCOL/PORT...: for at most five minutes, accepts connections and records datagrams.
 listen() {
-  local port handler until=$((SECONDS + 60))
+  local port handler until=$((SECONDS + 75))
+  await_own_listeners "${@:2}"
   for port in "${@:2}"; do
     # `ssh -W` ends only when the connection is closed.
     handler=(--accept true)
@@ -12,7 +28,7 @@ listen() {
   done
   # Our own program may have taken a port since the survey, and then responds instead.
   for port in "${@:2}"; do
-    until [ -n "$(ss -Hln "--${port%/*}" "sport = :${port#*/}")" ]; do
+    until is_taken "$port"; do
       ((SECONDS < until)) || fail "cannot listen on $1: $(last_message systemd-socket-activate)"
       sleep 0.1
     done

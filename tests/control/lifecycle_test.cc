@@ -6,6 +6,7 @@
 #include "cluster/control/apps/removal.h"
 #include "cluster/control/deploy/plan.h"
 #include "cluster/control/deploy/releases.h"
+#include "cluster/model/keys.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -37,6 +38,49 @@ TEST_F(LifecycleTest, ARestartReplacesTheContainerWithoutANewRelease) {
   ASSERT_EQ(after.tasks.size(), 1U);
   EXPECT_NE(after.tasks[0].id, before);
   EXPECT_EQ(after.status->release, 1);
+}
+
+class LostRestartTest : public ControlTest {
+ protected:
+  // Leaves the records of a store whose backup is older than a restart, after the adoption.
+  void SetUp() override {
+    Up(Web("good:1"));
+    Finish(RestartServices(context_, shop_, {}));
+    orphan_ = OnlyTask();
+    model::DesiredState desired = Value(ReadApplication(context_, shop_)).desired.value();
+    desired.renewed.clear();
+    model::Allocation allocation = rules_.truth().tasks().at(orphan_).allocation.value();
+    allocation.adopted =
+        model::Adoption{model::Adoption::Kind::kAtDesiredState, desired.release, desired.attempt};
+    client::Txn txn;
+    txn.Then(client::Op::Put(model::DesiredStateKey(shop_), model::ToJson(desired)));
+    txn.Then(client::Op::Put(model::AllocationKey(orphan_), model::ToJson(allocation)));
+    Value(client_.kv().CommitAsync(txn));
+  }
+
+  model::TaskId OnlyTask() {
+    const TaskList list = Value(ListTasks(context_, shop_));
+    EXPECT_EQ(list.tasks.size(), 1U);
+    return list.tasks.at(0).id;
+  }
+
+  model::TaskId orphan_ = {};
+};
+
+TEST_F(LostRestartTest, ADeploymentKeepsTheUnchangedContainer) {
+  Up(Web("good:1"));
+  EXPECT_EQ(OnlyTask(), orphan_);
+}
+
+TEST_F(LostRestartTest, AForcedRecreationReplacesTheContainer) {
+  EXPECT_EQ(Finish(Deploy(context_, {.package = Web("good:1"), .force_recreate = true})),
+            RolloutOutcome::kSucceeded);
+  EXPECT_NE(OnlyTask(), orphan_);
+}
+
+TEST_F(LostRestartTest, ARestartReplacesTheContainer) {
+  EXPECT_EQ(Finish(RestartServices(context_, shop_, {})), RolloutOutcome::kSucceeded);
+  EXPECT_NE(OnlyTask(), orphan_);
 }
 
 TEST_F(LifecycleTest, APausedRolloutKeepsOldContainersUntilItIsResumed) {

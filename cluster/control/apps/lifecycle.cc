@@ -89,15 +89,18 @@ Future<Rollout> StartServices(const Context& context, AppId app,
 
 Future<Rollout> RestartServices(const Context& context, AppId app,
                                 std::vector<std::string> services) {
-  auto edit = [services](model::DesiredState& desired, const StoredApplication& stored) {
+  KEELSON_AWAIT_VALUE(view, ReadAppView(context, app));
+  auto edit = [&](model::DesiredState& desired, const StoredApplication& stored) {
     std::set<std::string> recreated(services.begin(), services.end());
     if (const model::Release* const release = stored.DesiredRelease()) {
       recreated = NamedOrAll(release->application, services);
       AddRestartedDependents(release->application, release, &recreated);
+      RecoverRenewals(view, release->application, &desired);
     }
     for (const std::string& service : recreated) ++desired.renewed[service];
   };
-  return ChangeServices(context, std::move(app), std::move(services), std::move(edit));
+  KEELSON_AWAIT_RESULT(rollout, ChangeServices(context, app, services, edit));
+  co_return rollout;
 }
 
 Future<Rollout> PauseRollout(const Context& context, AppId app) {

@@ -206,6 +206,7 @@ Future<Rollout> CommitRelease(const Context& context, const ResolvedDeployment& 
   const auto edit = [&](model::DesiredState& desired, const StoredApplication& before) {
     SetRunState(request, spec, resolved.selected, delivered.recreated, before.DesiredRelease(),
                 &desired);
+    RecoverRenewals(resolved.view, spec, &desired);
     for (const std::string& service : delivered.recreated) ++desired.renewed[service];
     for (const std::string& service : resolved.selected) {
       if (!request.create || !desired.IsStopped(service)) continue;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "cluster/model/keys.h"
 #include "cluster/schedule/forecast.h"
 #include "cluster/schedule/release_changes.h"
@@ -26,6 +27,7 @@ model::ClusterView ForecastDeployment(model::ClusterView view, const model::AppI
     if (!known.releases.empty()) release.number = known.releases.rbegin()->first + 1;
     if (known.desired) desired.renewed = known.desired->renewed;
   }
+  RecoverRenewals(view, spec, &desired);
   for (const std::string& service : recreated) ++desired.renewed[service];
   desired.release = release.number;
   const int64_t revision = view.revision() + 1;

@@ -1,14 +1,17 @@
 #include "cluster/control/deploy/service_selection.h"
 
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/numbers.h"
 #include "cluster/compose/host_binding.h"
 #include "cluster/control/apps/service_changes.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/model/merge.h"
 #include "cluster/model/spec_hash.h"
+#include "cluster/schedule/slots.h"
 
 namespace keelson::control {
 namespace {
@@ -37,6 +40,20 @@ model::ApplicationSpec WithMissingParts(const model::ApplicationSpec& spec,
     merged.services.at(name) = std::move(bound);
   }
   return merged;
+}
+
+// The allocation of a container that the store had lost, adopted or not. Null for other tasks.
+const model::Allocation* OrphanOf(const model::Task& task) {
+  if (task.allocation) return task.allocation->adopted ? &*task.allocation : nullptr;
+  return task.status && task.status->orphan ? &*task.status->orphan : nullptr;
+}
+
+// Reads the count that schedule::HashesOf has written: "HASH~COUNT+OWNERS".
+int64_t RenewalsOf(const model::Allocation& allocation) {
+  const std::string own = allocation.document_hash.substr(0, allocation.document_hash.find('+'));
+  const size_t mark = own.find('~');
+  int64_t count = 0;
+  return mark != std::string::npos && absl::SimpleAtoi(own.substr(mark + 1), &count) ? count : 0;
 }
 
 }  // namespace
@@ -132,6 +149,23 @@ void AddRestartedDependents(const model::ApplicationSpec& application,
     for (auto at = first; at != last; ++at) {
       if (recreated->insert(at->second).second) replaced.push_back(at->second);
     }
+  }
+}
+
+void RecoverRenewals(const model::ClusterView& view, const model::ApplicationSpec& application,
+                     model::DesiredState* desired) {
+  std::optional<schedule::ReleasePlan> plan;
+  for (const auto* const entry : view.TasksOf(application.name)) {
+    const model::Allocation* const orphan = OrphanOf(entry->second);
+    if (orphan == nullptr || !application.services.contains(orphan->service())) continue;
+    const std::string& service = orphan->service();
+    const int64_t count = RenewalsOf(*orphan);
+    if (count <= (desired->renewed.contains(service) ? desired->renewed.at(service) : 0)) continue;
+    if (!plan) plan = schedule::MakePlan({.application = application});
+    model::DesiredState raised;
+    raised.renewed[service] = count;
+    if (HashesOf(plan->services.at(service), raised).Match(*orphan))
+      desired->renewed[service] = count;
   }
 }
 

@@ -49,4 +49,9 @@ std::set<std::string> NamedOrAll(const model::ApplicationSpec& application,
 void AddRestartedDependents(const model::ApplicationSpec& application,
                             const model::Release* current, std::set<std::string>* recreated);
 
+// A restored store has lost the forced recreations since its backup, but the hashes of the orphans
+// count them. Raises `desired->renewed` wherever only that count would replace an orphan.
+void RecoverRenewals(const model::ClusterView& view, const model::ApplicationSpec& application,
+                     model::DesiredState* desired);
+
 }  // namespace keelson::control

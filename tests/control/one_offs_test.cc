@@ -1,4 +1,8 @@
 // A completed one-off service does not run again by a rollback or by the removal of its host.
+#include "cluster/control/deploy/one_offs.h"
+
+#include <limits>
+
 #include "cluster/control/apps/lifecycle.h"
 #include "cluster/control/apps/listing.h"
 #include "cluster/control/apps/service_changes.h"
@@ -45,6 +49,17 @@ TEST_F(OneOffsTest, AMigrationThatHasCompletedStaysCompleted) {
   EXPECT_THAT(rollback.notes, ElementsAre(HasSubstr("migrate stays on release 2")));
   EXPECT_EQ(Finish(rollback.rollout), RolloutOutcome::kSucceeded);
   EXPECT_THAT(Running(), ElementsAre("web good:1"));
+}
+
+TEST_F(OneOffsTest, AnUndoIsRefusedIfOnlyTheMigrationDiffers) {
+  compose::Package second = Migrated("good:1");
+  second.application.services["migrate"] = Migrated("good:2").application.services.at("migrate");
+  DeployWith(Migrated("good:1"), 0);
+  DeployWith(second, 0);
+  EXPECT_THAT(Await(PreviewRollback(context_, shop_, std::nullopt)).status().message(),
+              HasSubstr("release 1 would change nothing: migrate stays on release 2"));
+  EXPECT_FALSE(Await(RollBack(context_, shop_)).ok());
+  EXPECT_EQ(Finish(Value(RollBack(context_, shop_, 1)).rollout), RolloutOutcome::kSucceeded);
 }
 
 TEST_F(OneOffsTest, AMigrationThatHasFailedIsLeftOut) {
@@ -154,6 +169,20 @@ class RemovedOneOffTest : public OneOffsTest {
     return services;
   }
 };
+
+TEST_F(RemovedOneOffTest, ARestoreWarnsIfItsDataIsOlderThanTheMigration) {
+  DeployWith(WithDatabase("api"), 0);
+  const model::Millis before = 0, after = std::numeric_limits<model::Millis>::max();
+  const auto warnings = [this](const std::string& volume, model::Millis saved, model::Millis now) {
+    return WarnOfUndoneOneOffs(rules_.truth(), shop_,
+                               {{.volume = volume, .backup = {.time = saved}}}, now);
+  };
+  EXPECT_THAT(warnings("shop_rows", before, after),
+              ElementsAre(HasSubstr("`kvctl restart -p shop migrate` runs it again")));
+  EXPECT_THAT(warnings("shop_rows", after, after), IsEmpty());
+  EXPECT_THAT(warnings("shop_other", before, after), IsEmpty());
+  EXPECT_THAT(warnings("shop_rows", before, before), IsEmpty()) << "it has run during the restore";
+}
 
 TEST_F(RemovedOneOffTest, TheResultOutlastsTheHostAndTheNextUp) {
   CompleteAndRemove(Migrated("good:1"));

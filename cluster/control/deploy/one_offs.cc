@@ -1,10 +1,13 @@
 #include "cluster/control/deploy/one_offs.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/control/apps/service_changes.h"
+#include "cluster/model/backup_coverage.h"
 #include "cluster/schedule/slots.h"
 #include "cluster/schedule/update_policy.h"
 
@@ -83,6 +86,15 @@ void DropDependencies(const std::set<std::string>& kept, const model::Applicatio
   }
 }
 
+// Whether the service or one of its dependencies has the volume.
+bool ReachesVolume(const model::ApplicationSpec& application, const std::string& service,
+                   const model::BackupResult& restored) {
+  return absl::c_any_of(WithDependencies(application, {service}), [&](const std::string& name) {
+    return name == restored.backup.record.owner.service.name ||
+           VolumesOf(*application.services.at(name), application).contains(restored.volume);
+  });
+}
+
 }  // namespace
 
 std::vector<std::string> SpareOneOffs(const model::ClusterView& view,
@@ -118,6 +130,31 @@ std::vector<std::string> SpareOneOffs(const model::ClusterView& view,
   }
   DropDependencies(kept, earlier, restored);
   return notes;
+}
+
+std::vector<std::string> WarnOfUndoneOneOffs(const model::ClusterView& view,
+                                             const model::AppId& app,
+                                             const std::vector<model::BackupResult>& restored,
+                                             model::Millis restore_began) {
+  const model::Release* const release = ActiveRelease(view, app);
+  if (release == nullptr) return {};
+  std::set<std::string> warnings;
+  for (const auto* const entry : view.TasksOf(app)) {
+    const model::Task& task = entry->second;
+    if (!task.allocation || task.allocation->is_job() || !task.status ||
+        task.status->phase != model::Phase::kComplete)
+      continue;
+    const std::string& name = task.allocation->service();
+    const model::Millis began = std::max(task.allocation->since, task.allocation->restarted);
+    const auto lacks_it = [&](const model::BackupResult& one) {
+      return one.backup.time < began && ReachesVolume(release->application, name, one);
+    };
+    if (began >= restore_began || absl::c_none_of(restored, lacks_it)) continue;
+    warnings.insert(absl::StrCat("Warning: ", name, " has run since this backup, so the restored ",
+                                 "data lacks its changes. `kvctl restart -p ", app.str(), " ", name,
+                                 "` runs it again."));
+  }
+  return {warnings.begin(), warnings.end()};
 }
 
 }  // namespace keelson::control

@@ -1,11 +1,12 @@
-// Keeps `rollout undo` from running an earlier version of a migration on a newer schema. The rule
-// is that of an automatic rollback (schedule/rollback.h).
+// Migrations and the schema that they find. `rollout undo` runs no earlier version on a newer schema,
+// by the rule of an automatic rollback (schedule/rollback.h). A restore reports an older schema.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "cluster/control/application_store.h"
+#include "cluster/model/backup_records.h"
 #include "cluster/model/cluster_view.h"
 
 namespace keelson::control {
@@ -16,5 +17,12 @@ namespace keelson::control {
 std::vector<std::string> SpareOneOffs(const model::ClusterView& view,
                                       const StoredApplication& stored,
                                       model::ApplicationSpec* restored);
+
+// Returns a warning for each one-off service that has run on the data of `restored` after its backup
+// and before `restore_began`. It must not run again by itself: the restore may be meant to undo it.
+std::vector<std::string> WarnOfUndoneOneOffs(const model::ClusterView& view,
+                                             const model::AppId& app,
+                                             const std::vector<model::BackupResult>& restored,
+                                             model::Millis restore_began);
 
 }  // namespace keelson::control

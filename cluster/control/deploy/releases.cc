@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/await.h"
 #include "cluster/control/access/sharing.h"
 #include "cluster/control/cluster_reader.h"
@@ -49,6 +50,21 @@ absl::StatusOr<int64_t> RollbackTarget(const StoredApplication& stored, std::opt
       absl::StrCat("no release before this one ", has_equal ? "differs from it and " : "",
                    "has been ready; `kvctl rollout status` lists the releases, and `--to` selects "
                    "one")));
+}
+
+// Without `--to`, the user expects a change. A still earlier release could be more than is wanted.
+absl::Status CheckChanges(const model::ClusterView& tasks, const StoredApplication& stored,
+                          std::optional<int64_t> to, int64_t target) {
+  const model::Release* const present = stored.DesiredRelease();
+  if (to || present == nullptr || present != stored.ActiveRelease() || present->number == target)
+    return absl::OkStatus();
+  model::ApplicationSpec restored = stored.releases.at(target).application;
+  const std::vector<std::string> notes = SpareOneOffs(tasks, stored, &restored);
+  if (notes.empty() || !model::IsSameInAnyOrder(restored, present->application))
+    return absl::OkStatus();
+  return Refused(absl::FailedPreconditionError(absl::StrCat(
+      "a return to release ", target, " would change nothing: ", absl::StrJoin(notes, "; "),
+      "; `kvctl rollout status` lists the releases, and `--to` selects an earlier one")));
 }
 
 std::optional<RollbackPreview::Downgrade> DowngradeOf(const std::string& service,
@@ -100,6 +116,8 @@ Future<RollbackPreview> PreviewRollback(const Context& context, AppId app,
   const model::Release* const active = stored.ActiveRelease();
   if (active == nullptr) co_return std::move(preview);
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  if (absl::Status changes = CheckChanges(view, stored, to, *target); !changes.ok())
+    co_return changes;
   const model::ApplicationSpec& restored = stored.releases.at(*target).application;
   for (const auto& [name, spec] : active->application.services) {
     if (!restored.services.contains(name) || !HasStoredData(view, restored, name)) continue;
@@ -118,6 +136,8 @@ Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64
   // The one-offs of a release that was never ready may still have to run.
   if (!rollback.never_ready) {
     KEELSON_AWAIT_VALUE(tasks, ReadAppView(context, app));
+    if (absl::Status changes = CheckChanges(tasks, stored, to, *target); !changes.ok())
+      co_return changes;
     rollback.notes = SpareOneOffs(tasks, stored, &package.application);
   }
   const model::ApplicationSpec& spec = package.application;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "base/await.h"
 #include "base/try.h"
+#include "cluster/control/deploy/one_offs.h"
 #include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/backup_target.h"
 #include "cluster/model/codec.h"
@@ -60,6 +61,16 @@ Future<model::BackupRequest> AwaitBackupRequest(const Context& context, AppId ap
   co_return *request;
 }
 
+Future<model::BackupRequest> WithWarningsOfRestore(const Context& context, AppId app,
+                                                   model::BackupRequest restore,
+                                                   model::Millis began) {
+  KEELSON_AWAIT_RESULT(view, ReadAppView(context, app));
+  if (!view.ok()) co_return std::move(restore);  // The restore has succeeded all the same.
+  for (std::string& warning : WarnOfUndoneOneOffs(*view, app, restore.results, began))
+    restore.notes.push_back(std::move(warning));
+  co_return std::move(restore);
+}
+
 }  // namespace
 
 Future<model::BackupRequest> RunBackupRequest(const Context& context, AppId app,
@@ -71,7 +82,8 @@ Future<model::BackupRequest> RunBackupRequest(const Context& context, AppId app,
   const client::Leases leases = context.client.leases();
   KEELSON_AWAIT_VALUE(lease, leases.GrantAsync(kLeaseSeconds));
   const auto keeper = leases.KeepAlive(lease);
-  const std::string name = absl::StrCat(context.now(), "-", absl::Hex(context.random()));
+  const model::Millis began = context.now();
+  const std::string name = absl::StrCat(began, "-", absl::Hex(context.random()));
   const std::string key = model::KeyFor<model::BackupRequest>({name, app.str()});
   client::Txn txn;
   txn.Then(client::Op::Put(key, model::EncodeText(request), {.lease = lease.id}));
@@ -92,7 +104,11 @@ Future<model::BackupRequest> RunBackupRequest(const Context& context, AppId app,
   const client::Promise<Done> revoked{client::EventLoop(context.client)};
   leases.RevokeAsync(lease.id).Then([revoked](const auto&) { revoked.Set(Done()); });
   KEELSON_AWAIT(revoked.GetFuture());
-  co_return finished;
+  const bool has_restored = request.kind == model::BackupRequest::Kind::kRestore && finished.ok() &&
+                            BackupOutcomeOf(*finished).ok();
+  if (!has_restored) co_return finished;
+  KEELSON_AWAIT_RESULT(restore, WithWarningsOfRestore(context, app, *std::move(finished), began));
+  co_return restore;
 }
 
 absl::Status BackupOutcomeOf(const model::BackupRequest& finished) {

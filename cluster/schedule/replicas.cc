@@ -259,11 +259,7 @@ class ServiceReplicas {
     const model::RolloutStatus& status = input_.rollout.status();
     if (IsUnderWay(status) && status.new_volumes.empty()) return {};
     if (!IsAwaitedOneOff(service_.service().name, input_.table)) return {};
-    for (const ServiceSlots* const one : WithAllDependencies(service_, input_.table)) {
-      if (auto unmet = UnmetDependency(one->service(), input_.table, status, result_.failures))
-        return unmet;
-    }
-    return {};
+    return AbsentDependency(service_, input_.table);
   }
 
   std::optional<std::string> ReasonToWait(const Slot& slot) const {

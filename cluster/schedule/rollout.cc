@@ -54,6 +54,14 @@ bool HasTaskOf(int64_t release, const ServiceSlots& service) {
                         [&](const Slot& slot) { return absl::c_any_of(slot.tasks, belongs); });
 }
 
+std::string WaitingFor(const std::string& service, model::Dependency::Condition until) {
+  using Until = model::Dependency::Condition;
+  return absl::StrCat("waiting for ", service,
+                      until == Until::kCompleted ? " to complete"
+                      : until == Until::kHealthy ? " to become ready"
+                                                 : " to start");
+}
+
 }  // namespace
 
 Rollout::Rollout(const model::AppId& app, const model::AppView& view, const VolumeIndex& volumes,
@@ -359,10 +367,26 @@ std::optional<std::string> UnmetDependency(const Service& service, const SlotTab
       if (!dependency.required) continue;
       return absl::StrCat("depends on ", name, ", which failed: ", failure->second);
     }
-    return absl::StrCat("waiting for ", name,
-                        until == Until::kCompleted ? " to complete"
-                        : until == Until::kHealthy ? " to become ready"
-                                                   : " to start");
+    return WaitingFor(name, until);
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> AbsentDependency(const ServiceSlots& service, const SlotTable& table) {
+  using Until = model::Dependency::Condition;
+  for (const ServiceSlots* const dependent : WithAllDependencies(service, table)) {
+    for (const auto& [name, dependency] : dependent->service().spec->depends_on) {
+      const auto found = table.services.find(name);
+      if (found == table.services.end() || !dependency.required) continue;
+      const ServiceSlots& other = found->second;
+      const Until until = dependency.condition;
+      // Services that were deployed one by one can form a circle.
+      if (&other == &service || (until == Until::kCompleted && dependent != &service)) continue;
+      const size_t serving = until == Until::kHealthy ? other.ready : other.running;
+      if (other.stopped || other.Meets(until) || (until != Until::kCompleted && serving > 0))
+        continue;
+      return WaitingFor(name, until);
+    }
   }
   return std::nullopt;
 }

@@ -181,7 +181,8 @@ TEST_F(RemovedOneOffTest, ARestoreWarnsIfItsDataIsOlderThanTheMigration) {
               ElementsAre(HasSubstr("`kvctl restart -p shop migrate` runs it again")));
   EXPECT_THAT(warnings("shop_rows", after, after), IsEmpty());
   EXPECT_THAT(warnings("shop_other", before, after), IsEmpty());
-  EXPECT_THAT(warnings("shop_rows", before, before), IsEmpty()) << "it has run during the restore";
+  EXPECT_THAT(warnings("shop_rows", before, before), ::testing::SizeIs(1))
+      << "it ran during the fetch";
 }
 
 TEST_F(RemovedOneOffTest, TheResultOutlastsTheHostAndTheNextUp) {
@@ -240,6 +241,23 @@ TEST_F(RemovedOneOffTest, TheResultLeavesTogetherWithTheDataOfADependency) {
   Value(RemoveVolumeCopies(context_, Value(ListVolumes(context_)), Disposal::kPurge));
   Settle();
   EXPECT_THAT(OnH1(), ElementsAre("api", "db", "migrate", "web"));
+}
+
+TEST_F(RemovedOneOffTest, ItRunsAgainAlthoughADependencyLacksAReplica) {
+  AddHost();
+  compose::Package package = WithDatabase("api", "node.hostname != h3");
+  const compose::Package others =
+      Shop(R"("api":{"image":"good:1","depends_on":{"db":{"condition":"service_healthy"}},)"
+           R"("deploy":{"replicas":2,"placement":{"max_replicas_per_node":1,)"
+           R"("constraints":["node.hostname != h1"]}}},)"
+           R"("migrate":{"image":"good:1","depends_on":{"api":{"condition":"service_healthy"}},)"
+           R"("deploy":{"placement":{"constraints":["node.hostname != h3"]}}})");
+  for (const auto& [name, spec] : others.application.services)
+    package.application.services[name] = spec;
+  CompleteAndRemove(package);
+  Value(RemoveVolumeCopies(context_, Value(ListVolumes(context_)), Disposal::kPurge));
+  Settle();
+  EXPECT_THAT(OnH1(), ::testing::Contains("migrate"));
 }
 
 TEST_F(RemovedOneOffTest, ItRunsAgainIfTheVolumeOfADependencyStartsEmpty) {

@@ -146,13 +146,15 @@ std::vector<std::string> WarnOfUndoneOneOffs(const model::ClusterView& view,
       continue;
     const std::string& name = task.allocation->service();
     const model::Millis began = std::max(task.allocation->since, task.allocation->restarted);
-    const auto lacks_it = [&](const model::BackupResult& one) {
-      return one.backup.time < began && ReachesVolume(release->application, name, one);
+    const auto is_undone = [&](const model::BackupResult& one) {
+      // The restore itself starts the services that mount the volume.
+      if (began >= restore_began && task.allocation->volumes.contains(one.volume)) return false;
+      return one.backup.time < std::max(began, task.status->since) &&
+             ReachesVolume(release->application, name, one);
     };
-    if (began >= restore_began || absl::c_none_of(restored, lacks_it)) continue;
-    warnings.insert(absl::StrCat("Warning: ", name, " has run since this backup, so the restored ",
-                                 "data lacks its changes. `kvctl restart -p ", app.str(), " ", name,
-                                 "` runs it again."));
+    if (absl::c_none_of(restored, is_undone)) continue;
+    warnings.insert(absl::StrCat("Warning: the restored data may lack what ", name, " has done. ",
+                                 "`kvctl restart -p ", app.str(), " ", name, "` runs it again."));
   }
   return {warnings.begin(), warnings.end()};
 }

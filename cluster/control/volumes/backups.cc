@@ -65,8 +65,12 @@ Future<model::BackupRequest> WithWarningsOfRestore(const Context& context, AppId
                                                    model::BackupRequest restore,
                                                    model::Millis began) {
   KEELSON_AWAIT_RESULT(view, ReadAppView(context, app));
-  if (!view.ok()) co_return std::move(restore);  // The restore has succeeded all the same.
-  for (std::string& warning : WarnOfUndoneOneOffs(*view, app, restore.results, began))
+  if (!view.ok()) co_return std::move(restore);  // The outcome of the restore matters more.
+  std::vector<model::BackupResult> restored = restore.results;
+  for (model::BackupResult& one : restored) {
+    if (restore.from) one.backup.time = 0;  // No service of this application has run on that data.
+  }
+  for (std::string& warning : WarnOfUndoneOneOffs(*view, app, restored, began))
     restore.notes.push_back(std::move(warning));
   co_return std::move(restore);
 }
@@ -105,7 +109,7 @@ Future<model::BackupRequest> RunBackupRequest(const Context& context, AppId app,
   leases.RevokeAsync(lease.id).Then([revoked](const auto&) { revoked.Set(Done()); });
   KEELSON_AWAIT(revoked.GetFuture());
   const bool has_restored = request.kind == model::BackupRequest::Kind::kRestore && finished.ok() &&
-                            BackupOutcomeOf(*finished).ok();
+                            !finished->results.empty();
   if (!has_restored) co_return finished;
   KEELSON_AWAIT_RESULT(restore, WithWarningsOfRestore(context, app, *std::move(finished), began));
   co_return restore;

@@ -46,6 +46,8 @@ class Typist:
     def _request(self, request: Request, mistake: str, seconds: float) -> None:
         began = time.monotonic()
         done = self.type(request.line, request.stdin, seconds if mistake == "ctrl-c" else None)
+        if "The certificate is renewed now. Run the command again." in done.stderr:  # After `--distrust-former`.
+            done = self.type(request.line, request.stdin)
         if request.may_fail:
             return
         if request.refused:

@@ -27,21 +27,6 @@ std::optional<RouteProblem> ProblemOfRecord(const ClusterView& view, Route wante
   return RouteProblem{RouteTrouble::kPending, "the scheduler has not published the route yet"};
 }
 
-std::optional<RouteProblem> ProblemOfProxies(const ClusterView& view, int64_t revision) {
-  std::optional<RouteProblem> pending;
-  for (const auto& [name, host] : view.hosts()) {
-    if (!host.live) continue;
-    const auto* const report = view.records().Find<IngressReport>({.scope = name});
-    if (report == nullptr || report->revision < revision) {
-      pending = {RouteTrouble::kPending, "the agent of " + name + " has not applied the route yet"};
-    } else if (report->error) {
-      return RouteProblem{RouteTrouble::kBroken,
-                          absl::StrCat("the proxy of ", name, " fails: ", *report->error)};
-    }
-  }
-  return pending;
-}
-
 // A report without a refusal proves nothing about a container that became ready after it.
 std::optional<RouteProblem> MissingProbe(const ClusterView& view, const Route& route) {
   for (const auto* const entry : view.TasksOf(route.app)) {
@@ -138,6 +123,21 @@ void AddLostRoutes(const ClusterView& view, const AppId& app, std::vector<RouteS
 }
 
 }  // namespace
+
+std::optional<RouteProblem> ProblemOfProxies(const ClusterView& view, int64_t revision) {
+  std::optional<RouteProblem> pending;
+  for (const auto& [name, host] : view.hosts()) {
+    if (!host.live) continue;
+    const auto* const report = view.records().Find<IngressReport>({.scope = name});
+    if (report == nullptr || report->revision < revision) {
+      pending = {RouteTrouble::kPending, "the agent of " + name + " has not applied the route yet"};
+    } else if (report->error) {
+      return RouteProblem{RouteTrouble::kBroken,
+                          absl::StrCat("the proxy of ", name, " fails: ", *report->error)};
+    }
+  }
+  return pending;
+}
 
 IngressSetting IngressSettingOf(const ClusterView& view) {
   const auto* const setting = view.records().Find<IngressSetting>({});

@@ -43,6 +43,9 @@ struct RouteProblem {
 // `certificate` may be null.
 std::optional<RouteProblem> ProblemOfCertificate(const Certificate* certificate, Millis now);
 
+// Whether the proxy of a live host fails, or has not applied `revision` yet.
+std::optional<RouteProblem> ProblemOfProxies(const ClusterView& view, int64_t revision);
+
 struct RouteState {
   Route route = {};
   std::optional<RouteProblem> problem = {};  // The worst one.

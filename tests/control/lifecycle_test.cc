@@ -40,6 +40,24 @@ TEST_F(LifecycleTest, ARestartReplacesTheContainerWithoutANewRelease) {
   EXPECT_EQ(after.status->release, 1);
 }
 
+TEST_F(LifecycleTest, ADeploymentEndsOnlyAfterTheOldContainerBehindAPort) {
+  const auto published = [](const std::string& image) {
+    return Shop(absl::StrCat(R"("web":{"image":")", image,
+                             R"(","ports":[{"protocol":"udp","published":53,"target":53}]})"));
+  };
+  const auto running = [this] {
+    return std::ranges::count_if(rules_.truth().tasks(), [](const auto& one) {
+      return one.second.status && one.second.status->running;
+    });
+  };
+  Up(published("good:1"));
+  const Rollout rollout = Value(Deploy(context_, {.package = published("good:2")}));
+  Value(WaitForRollout(context_, rollout));
+  ASSERT_EQ(running(), 2);
+  EXPECT_EQ(Value(WaitForDeployment(context_, rollout)).Verdict(), absl::OkStatus());
+  EXPECT_EQ(running(), 1);
+}
+
 class LostRestartTest : public ControlTest {
  protected:
   // Leaves the records of a store whose backup is older than a restart, after the adoption.

@@ -121,6 +121,15 @@ Future<model::Certificate> RenewCertificate(const Context& context, std::string 
   ClusterWatch watch(context);
   KEELSON_AWAIT_RESULT(waited, watch.WaitFor(renewed));
   if (!waited.ok()) co_return has_written ? waited.status() : Refused(waited.status());
+  const int64_t revision = watch.view().RevisionOf(model::KeyFor<model::Certificate>({served}));
+  const auto is_served = [revision](const model::ClusterView& view) -> GoalState {
+    const auto problem = ProblemOfProxies(view, revision);
+    if (!problem) return Reached();
+    return UnderWay{.timeout = absl::Seconds(30),
+                    .error = absl::DeadlineExceededError("the certificate is renewed, but " +
+                                                         problem->message)};
+  };
+  KEELSON_AWAIT_OK(watch.WaitFor(is_served));
   co_return record;
 }
 

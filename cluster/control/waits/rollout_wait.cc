@@ -5,6 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "base/await.h"
+#include "cluster/control/cluster_reader.h"
 #include "cluster/control/volumes/mirror_settings.h"
 #include "cluster/control/waits/failure_output.h"
 #include "cluster/control/waits/placement_wait.h"
@@ -150,6 +151,21 @@ bool AwaitsNextTest(const model::ClusterView& view, const model::Route& route,
          certificate->error && certificate->retry_at < since + kTestInterval;
 }
 
+// Whether a container without an allocation still runs behind a route or a published port.
+bool MayServeReplacedContainers(const model::ClusterView& view, const AppId& app) {
+  const model::Release* const release = DesiredRelease(view, app);
+  return release != nullptr && absl::c_any_of(view.TasksOf(app), [&](const auto* entry) {
+           const model::Task& task = entry->second;
+           if (task.allocation || !task.status || !task.status->running || task.status->orphan ||
+               !task.status->slot || !view.IsLive(entry->first.host))
+             return false;
+           const auto& services = release->application.services;
+           const auto found = services.find(task.status->slot->service.name);
+           return found != services.end() &&
+                  !(found->second->routes.empty() && found->second->ports.empty());
+         });
+}
+
 // The steps of the wait for a deployment, which share one watch.
 class DeploymentWait {
  public:
@@ -186,6 +202,18 @@ class DeploymentWait {
     };
     KEELSON_AWAIT_OK(watch_.WaitFor(mirrored, {std::move(on_step)}));
     co_return CopyNoticesOf(watch_.view(), app);
+  }
+
+  // A replaced container serves until it is drained. The timeout covers that and the default grace
+  // period; a container with a longer one gets no requests any more.
+  Future<Done> AwaitDrains() {
+    const auto drained = [this](const model::ClusterView& view) -> GoalState {
+      if (!MayServeReplacedContainers(view, rollout_.app)) return Reached();
+      return UnderWay{.timeout = absl::Seconds(20)};
+    };
+    KEELSON_AWAIT_RESULT(waited, watch_.WaitFor(drained));
+    if (!waited.ok() && !absl::IsDeadlineExceeded(waited.status())) co_return waited.status();
+    co_return Done();
   }
 
   // Ends once no route is pending, or after two minutes in which none has begun to serve.
@@ -324,6 +352,7 @@ Future<DeploymentResult> WaitForDeployment(const Context& context, Rollout rollo
     if (!result.Verdict().ok()) co_return result;
   }
 
+  KEELSON_AWAIT_OK(wait.AwaitDrains());
   KEELSON_AWAIT_VALUE(routes, wait.AwaitRoutes(on_step));
   result.routes = std::move(routes);
   result.configs = wait.CheckConfigs();

@@ -47,8 +47,10 @@ class ClusterSaver {
     if (!existing.ok()) return {.status = existing.status()};
     auto store = NextStoreSnapshot(*existing);
     if (!store.ok()) return {.status = store.status()};
-    // The lock of a former leader's restic must not keep the store from being saved.
-    status = repository_.RepairIndex(&loss_, control_);
+    // Only the leader locks this repository, and a former one has interrupted its restic. The lock
+    // of a user's restic must not keep the store from being saved.
+    const auto repair = [this] { return repository_.RepairIndex(&loss_, control_); };
+    status = repository_.DespiteOwnLocks(repair, control_);
     if (backup_.plan.last.saved && absl::c_none_of(*existing, IsStoreSnapshot))
       loss_.Update(absl::DataLossError("the target no longer has the earlier backups"));
     if (loss_.ok() && backup_.plan.FollowsOnlyDeployment(absl::ToUnixMillis(absl::Now())))

@@ -1,5 +1,6 @@
 // Targets, backups of the store and recoveries, with a real kvd and the restic in PATH.
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <filesystem>
@@ -172,6 +173,29 @@ TEST_F(StoreBackups, AreNotHiddenByOneOfALeaderWhoseClockWasAhead) {
   const auto left = repository.Snapshots();
   ASSERT_TRUE(left.ok() && left->size() == 1);
   EXPECT_FALSE(left->front().id.starts_with(stale->id));
+}
+
+TEST_F(StoreBackups, AreNotBlockedByTheLockOfALeaderThatHasLostItsPower) {
+  namespace fs = std::filesystem;
+  if (geteuid() != 0) GTEST_SKIP() << "needs root";
+  ASSERT_EQ(first_.BackUp(), absl::OkStatus());
+  const std::string script = directory_.path() + "/restic";
+  std::ofstream(script) << "#!/bin/sh\n"
+                        << R"(exec unshare --uts sh -c 'hostname "$0"; exec restic "$@"' )"
+                        << R"(kvagent--lost "$@")";
+  fs::permissions(script, fs::perms::owner_all);
+  const restic::Repository former(targets::OpenClusterRepository(first_.kv(), "nas").value(),
+                                  {.program = script});
+  const std::string locks = nas_.location + "/cluster/locks", kept = directory_.path() + "/locks";
+  const restic::Source keep_lock = [&](const restic::Sink& sink) {
+    EXPECT_EQ(sink(std::string(4 << 20, 'x')), absl::OkStatus());
+    fs::copy(locks, kept);
+    return absl::CancelledError("the power is off");
+  };
+  former.BackupStream("dump", keep_lock, {}).IgnoreError();
+  fs::copy(kept, locks, fs::copy_options::recursive | fs::copy_options::skip_existing);
+  ASSERT_FALSE(fs::is_empty(locks));
+  EXPECT_EQ(first_.BackUp(), absl::OkStatus());
 }
 
 TEST_F(StoreBackups, ThatCannotBeReadStopTheRetentionAndAreNamedByARecovery) {

@@ -1,10 +1,12 @@
 """Machines with a Docker engine, and hosts, which also run a member of the store and an agent."""
 
+import contextlib
 import json
 import os
 import signal
 import uuid
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 from typing import Any
 
@@ -77,8 +79,14 @@ class DockerHost(Machine):
         return list(json.loads(self.docker("container", "inspect", *listed, check=False)))
 
     def power_off(self) -> None:
-        super().power_off()
         root = Path("/sys/fs/cgroup")
+        with ThreadPoolExecutor(1) as pool:
+            ending = pool.submit(super().power_off)
+            while wait([ending], timeout=1).not_done:  # With cgroup v1, a paused container outlasts SIGKILL.
+                for group, _, _ in os.walk(root / "freezer" / self._cgroup):
+                    with contextlib.suppress(OSError):
+                        Path(group, "freezer.state").write_text("THAWED")
+            ending.result()
         for tree in (root / self._cgroup, *root.glob(f"*/{self._cgroup}")):
             for group, _, _ in os.walk(tree, topdown=False):
                 os.rmdir(group)

@@ -95,8 +95,8 @@ std::optional<std::string> UnmetDependency(const Service& service, const SlotTab
                                            const model::RolloutStatus& rollout,
                                            const std::map<std::string, std::string>& failures);
 
-// Returns a direct or indirect dependency of which not even one replica is in the required state, as
-// the reason for waiting.
+// Returns a direct or indirect dependency of which not even one replica is in the required state,
+// as the reason for waiting.
 std::optional<std::string> AbsentDependency(const ServiceSlots& service, const SlotTable& table);
 
 // Whether another service waits for this one to complete.

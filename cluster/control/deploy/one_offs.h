@@ -1,5 +1,5 @@
-// Migrations and the schema that they find. `rollout undo` runs no earlier version on a newer schema,
-// by the rule of an automatic rollback (schedule/rollback.h). A restore reports an older schema.
+// Migrations and the schema that they find. `rollout undo` runs no earlier version on a newer
+// schema, by the rule of an automatic rollback (schedule/rollback.h). A restore reports an old one.
 #pragma once
 
 #include <string>
@@ -18,8 +18,8 @@ std::vector<std::string> SpareOneOffs(const model::ClusterView& view,
                                       const StoredApplication& stored,
                                       model::ApplicationSpec* restored);
 
-// Returns a warning for each one-off service that has run on the data of `restored` after its backup,
-// but not since. It must not run again by itself: the restore may be meant to undo it.
+// Returns a warning for each one-off service that has run on the data of `restored` after its
+// backup, but not since. It must not run again by itself: the restore may be meant to undo it.
 std::vector<std::string> WarnOfUndoneOneOffs(const model::ClusterView& view,
                                              const model::AppId& app,
                                              const std::vector<model::BackupResult>& restored,

@@ -164,7 +164,9 @@ class Lab:
                 self.kvctl("node", "uncordon", node["name"])
         self.wait_until_ready()
         for one in self.json("volume", "ls")["volumes"]:
-            self.kvctl("volume", "rm", one["volume"], "--host", one["host"])
+            done = self.kvctl("volume", "rm", one["volume"], "--host", one["host"], check=False)
+            # The list may still have had a volume that the check has just removed with Docker.
+            require(done.returncode == 0 or "there is no volume" in done.stderr, f"`volume rm` fails: {done.stderr}")
         self.on_all_hosts(lambda host: host.docker(
             "volume", "rm", *host.docker("volume", "ls", "--quiet").split(), check=False))
 

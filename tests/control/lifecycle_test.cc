@@ -40,7 +40,7 @@ TEST_F(LifecycleTest, ARestartReplacesTheContainerWithoutANewRelease) {
   EXPECT_EQ(after.status->release, 1);
 }
 
-TEST_F(LifecycleTest, ADeploymentEndsOnlyAfterTheOldContainerBehindAPort) {
+TEST_F(LifecycleTest, ADeploymentAndARestartEndOnlyAfterTheOldContainerBehindAPort) {
   const auto published = [](const std::string& image) {
     return Shop(absl::StrCat(R"("web":{"image":")", image,
                              R"(","ports":[{"protocol":"udp","published":53,"target":53}]})"));
@@ -52,9 +52,9 @@ TEST_F(LifecycleTest, ADeploymentEndsOnlyAfterTheOldContainerBehindAPort) {
   };
   Up(published("good:1"));
   const Rollout rollout = Value(Deploy(context_, {.package = published("good:2")}));
-  Value(WaitForRollout(context_, rollout));
-  ASSERT_EQ(running(), 2);
   EXPECT_EQ(Value(WaitForDeployment(context_, rollout)).Verdict(), absl::OkStatus());
+  EXPECT_EQ(running(), 1);
+  Value(WaitForRollout(context_, Value(RestartServices(context_, shop_, {}))));
   EXPECT_EQ(running(), 1);
 }
 

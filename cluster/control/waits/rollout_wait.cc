@@ -311,8 +311,9 @@ class DeploymentWait {
 
 Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout) {
   DeploymentWait wait(context, std::move(rollout));
-  KEELSON_AWAIT_RESULT(result, wait.AwaitRollout());
-  co_return result;
+  KEELSON_AWAIT_VALUE(result, wait.AwaitRollout());
+  if (result.outcome == RolloutResult::Outcome::kSucceeded) KEELSON_AWAIT_OK(wait.AwaitDrains());
+  co_return std::move(result);
 }
 
 absl::Status DeploymentResult::Verdict() const {

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from lab.commands import Done, Word, run, wait_until
+from lab.commands import Done, Word, require, run, wait_until
 from lab.engines import DEBIAN_12, Engine
 from lab.host import CLUSTER_SECRET, HOST_TOKEN, MEMBER_DATA, DockerHost, Host
 from lab.namespaces import Switch

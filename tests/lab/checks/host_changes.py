@@ -58,7 +58,8 @@ def firewall_is_repaired(lab: Lab, count: int) -> str:
     lab.user.start("httpd", "busybox", "httpd", "-f", "-p", "8000", "-h", lab.directory / "image/www")
     seconds = []
     try:
-        for flush in ("iptables -F; iptables -X", "nft flush ruleset"):
+        # In one transaction, because a repair between -F and -X would make the second one fail.
+        for flush in ("printf '%s\\n' '*filter' -F -X COMMIT | iptables-restore --noflush", "nft flush ruleset"):
             h2.sh(flush)
             seconds.append(wait_until(f"traffic flows after {flush}", lambda: web.reaches(
                 f"{USER_ADDRESS}:8000") and client.reaches(web.address), 10, pause=0))

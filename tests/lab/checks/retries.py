@@ -47,7 +47,8 @@ volumes: {runs: {}}
     lab[job["host"]].docker("rm", job["state"]["container"])
     wait_until("the agent reports the removal", lambda: not project.the("job")["state"].get("container"), 30)
     done = compose(project, "up --no-log-prefix")
-    require(done.returncode == 0 and "2" in done.stdout.splitlines(), f"the second `up`: {done}")
+    require(done.returncode == 0 and done.stdout.startswith("Attaching to job-1\n2\n"),
+            f"the second `up`: {done}")
     return ""
 
 

@@ -5,6 +5,7 @@
 #include "base/json_value.h"
 #include "client/keelson/internal/core.h"
 #include "cluster/control/range_cache.h"
+#include "cluster/model/keys.h"
 #include "tests/hosts/seed_clients.h"
 
 namespace keelson::control {
@@ -98,6 +99,20 @@ RolloutOutcome ControlTest::Finish(const Rollout& rollout) {
 
 void ControlTest::Up(compose::Package package) {
   EXPECT_EQ(Finish(Deploy(context_, {.package = std::move(package)})), RolloutOutcome::kSucceeded);
+}
+
+void ControlTest::LoseRestarts() {
+  model::DesiredState desired = Value(ReadApplication(context_, shop_)).desired.value();
+  desired.renewed.clear();
+  client::Txn txn;
+  txn.Then(client::Op::Put(model::DesiredStateKey(shop_), model::ToJson(desired)));
+  for (const auto* const entry : rules_.truth().TasksOf(shop_)) {
+    model::Allocation allocation = entry->second.allocation.value();
+    allocation.adopted =
+        model::Adoption{model::Adoption::Kind::kAtDesiredState, desired.release, desired.attempt};
+    txn.Then(client::Op::Put(model::AllocationKey(entry->first), model::ToJson(allocation)));
+  }
+  Value(client_.kv().CommitAsync(txn));
 }
 
 std::vector<std::string> ControlTest::Running() const {

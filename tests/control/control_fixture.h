@@ -55,6 +55,9 @@ class ControlTest : public ::testing::Test {
   RolloutOutcome Finish(Future<Rollout> change) { return Finish(Value(std::move(change))); }
   // Deploys `package`, and expects it to become ready.
   void Up(compose::Package package);
+  // Leaves the records of a store whose backup is older than the restarts of "shop", after the
+  // adoption of its containers.
+  void LoseRestarts();
   void AddHost();
   // Waits until the host's agent has no open request to its engine. An agent that is killed during
   // a request never frees that request's coroutines, which LeakSanitizer would report.

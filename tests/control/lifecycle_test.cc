@@ -4,6 +4,7 @@
 #include "cluster/control/apps/jobs.h"
 #include "cluster/control/apps/listing.h"
 #include "cluster/control/apps/removal.h"
+#include "cluster/control/apps/service_changes.h"
 #include "cluster/control/deploy/plan.h"
 #include "cluster/control/deploy/releases.h"
 #include "cluster/model/keys.h"
@@ -60,20 +61,11 @@ TEST_F(LifecycleTest, ADeploymentAndARestartEndOnlyAfterTheOldContainerBehindAPo
 
 class LostRestartTest : public ControlTest {
  protected:
-  // Leaves the records of a store whose backup is older than a restart, after the adoption.
   void SetUp() override {
     Up(Web("good:1"));
     Finish(RestartServices(context_, shop_, {}));
     orphan_ = OnlyTask();
-    model::DesiredState desired = Value(ReadApplication(context_, shop_)).desired.value();
-    desired.renewed.clear();
-    model::Allocation allocation = rules_.truth().tasks().at(orphan_).allocation.value();
-    allocation.adopted =
-        model::Adoption{model::Adoption::Kind::kAtDesiredState, desired.release, desired.attempt};
-    client::Txn txn;
-    txn.Then(client::Op::Put(model::DesiredStateKey(shop_), model::ToJson(desired)));
-    txn.Then(client::Op::Put(model::AllocationKey(orphan_), model::ToJson(allocation)));
-    Value(client_.kv().CommitAsync(txn));
+    LoseRestarts();
   }
 
   model::TaskId OnlyTask() {
@@ -99,6 +91,34 @@ TEST_F(LostRestartTest, AForcedRecreationReplacesTheContainer) {
 TEST_F(LostRestartTest, ARestartReplacesTheContainer) {
   EXPECT_EQ(Finish(RestartServices(context_, shop_, {})), RolloutOutcome::kSucceeded);
   EXPECT_NE(OnlyTask(), orphan_);
+}
+
+TEST_F(LostRestartTest, AScaleKeepsTheContainer) {
+  EXPECT_EQ(Finish(Scale(context_, shop_, {{"web", 2}})), RolloutOutcome::kSucceeded);
+  EXPECT_TRUE(rules_.truth().tasks().contains(orphan_));
+}
+
+TEST_F(LostRestartTest, AStopAndAStartKeepTheContainer) {
+  Value(StopInOrder(context_, {shop_, {"web"}}));
+  EXPECT_EQ(Finish(StartInOrder(context_, {shop_, {"web"}})), RolloutOutcome::kSucceeded);
+  EXPECT_EQ(OnlyTask(), orphan_);
+}
+
+TEST_F(LostRestartTest, ARollbackKeepsTheUnchangedContainer) {
+  EXPECT_EQ(Finish(Value(RollBack(context_, shop_, 1)).rollout), RolloutOutcome::kSucceeded);
+  EXPECT_EQ(OnlyTask(), orphan_);
+}
+
+TEST_F(LostRestartTest, TheRemovalOfTheServiceRemovesTheContainer) {
+  EXPECT_TRUE(Await(RemoveContainers(context_, {shop_, {"web"}}, VolumesToRemove::kNone)).ok());
+  EXPECT_TRUE(rules_.truth().TasksOf(shop_).empty());
+}
+
+TEST_F(LifecycleTest, TheRemovalOfAServiceWithoutOrphansBeginsNoAttempt) {
+  Up(Web("good:1"));
+  const int64_t before = Value(ReadApplication(context_, shop_)).desired.value().attempt;
+  Value(RemoveContainers(context_, {shop_, {"web"}}, VolumesToRemove::kNone));
+  EXPECT_EQ(Value(ReadApplication(context_, shop_)).desired.value().attempt, before);
 }
 
 TEST_F(LifecycleTest, APausedRolloutKeepsOldContainersUntilItIsResumed) {

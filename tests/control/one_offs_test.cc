@@ -51,6 +51,18 @@ TEST_F(OneOffsTest, AMigrationThatHasCompletedStaysCompleted) {
   EXPECT_THAT(Running(), ElementsAre("web good:1"));
 }
 
+TEST_F(OneOffsTest, AMigrationStaysCompletedAlthoughTheStoreHasLostItsRestart) {
+  DeployWith(Migrated("good:1"), 0);
+  DeployWith(Migrated("good:2"), 0);
+  const Rollout restart = Value(RestartServices(context_, shop_, {"migrate"}));
+  EndMigration(0);
+  Finish(restart);
+  LoseRestarts();
+  const Rollback rollback = Value(RollBack(context_, shop_));
+  EXPECT_THAT(rollback.notes, ElementsAre(HasSubstr("migrate stays on release 2")));
+  EXPECT_EQ(Finish(rollback.rollout), RolloutOutcome::kSucceeded);
+}
+
 TEST_F(OneOffsTest, AnUndoIsRefusedIfOnlyTheMigrationDiffers) {
   compose::Package second = Migrated("good:1");
   second.application.services["migrate"] = Migrated("good:2").application.services.at("migrate");

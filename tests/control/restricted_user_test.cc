@@ -1,8 +1,10 @@
 // Use cases for a user who may deploy "shop", with authentication on.
 #include "client/keelson/internal/core.h"
 #include "cluster/control/access/app_permissions.h"
+#include "cluster/control/apps/lifecycle.h"
 #include "cluster/control/apps/listing.h"
 #include "cluster/control/apps/removal.h"
+#include "cluster/control/apps/service_changes.h"
 #include "cluster/control/deploy/plan.h"
 #include "cluster/control/volumes/volumes.h"
 #include "cluster/control/waits/cluster_watch.h"
@@ -162,6 +164,14 @@ TEST_F(RestrictedUserTest, AWaitFollowsTheCreationAndTheRemovalOfAContainer) {
   Value(std::move(complete));
   Value(RemoveApplication(dan_, shop_, VolumePolicy::kKeep));
   Value(WaitForRemoval(dan_, shop_));
+}
+
+TEST_F(RestrictedUserTest, AContainerIsRemovedAlthoughTheStoreHasLostItsRestart) {
+  Up(Web("good:1"));
+  Finish(RestartServices(context_, shop_, {}));
+  LoseRestarts();
+  EXPECT_TRUE(Await(RemoveContainers(dan_, {shop_, {"web"}}, VolumesToRemove::kNone)).ok());
+  EXPECT_TRUE(rules_.truth().TasksOf(shop_).empty());
 }
 
 TEST_F(RestrictedUserTest, APlanIsThatOfAnAdmin) {

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "client/keelson/range_reader.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "cluster/model/app_limits.h"
 #include "cluster/model/keys.h"
 #include "cluster/model/merge.h"
@@ -104,7 +105,10 @@ Future<Rollout> EditDesiredState(const Context& context, AppId app, DesiredState
     stored.desired->release = active->number;
     ++stored.desired->attempt;
   }
+  KEELSON_AWAIT_VALUE(view, ReadAppView(context, app));
   model::DesiredState desired = *stored.desired;
+  if (const model::Release* const release = stored.DesiredRelease())
+    RecoverRenewals(view, release->application, &desired);
   edit(desired, stored);
   KEELSON_CHECK(desired.release == stored.desired->release, "only StoreRelease picks a release");
   KEELSON_CHECK(desired.attempt >= stored.desired->attempt, "attempts never decrease");

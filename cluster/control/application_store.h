@@ -45,7 +45,8 @@ using DesiredStateEdit =
 
 // Applies `edit` to the desired state. NotFound if the application is not deployed; Aborted if
 // another client changed it between the read and the write. After a rollback, the restored release
-// becomes the desired one, so that the change does not deploy the failed release again.
+// becomes the desired one, so that the change does not deploy the failed release again. `edit`
+// gets a desired state to which RecoverRenewals has been applied.
 Future<Rollout> EditDesiredState(const Context& context, AppId app, DesiredStateEdit edit);
 
 // Makes `spec` the desired release and applies `edit`, in one transaction. If `spec` equals the

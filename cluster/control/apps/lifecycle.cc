@@ -89,18 +89,15 @@ Future<Rollout> StartServices(const Context& context, AppId app,
 
 Future<Rollout> RestartServices(const Context& context, AppId app,
                                 std::vector<std::string> services) {
-  KEELSON_AWAIT_VALUE(view, ReadAppView(context, app));
-  auto edit = [&](model::DesiredState& desired, const StoredApplication& stored) {
+  auto edit = [services](model::DesiredState& desired, const StoredApplication& stored) {
     std::set<std::string> recreated(services.begin(), services.end());
     if (const model::Release* const release = stored.DesiredRelease()) {
       recreated = NamedOrAll(release->application, services);
       AddRestartedDependents(release->application, release, &recreated);
-      RecoverRenewals(view, release->application, &desired);
     }
     for (const std::string& service : recreated) ++desired.renewed[service];
   };
-  KEELSON_AWAIT_RESULT(rollout, ChangeServices(context, app, services, edit));
-  co_return rollout;
+  return ChangeServices(context, std::move(app), std::move(services), std::move(edit));
 }
 
 Future<Rollout> PauseRollout(const Context& context, AppId app) {

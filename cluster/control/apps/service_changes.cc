@@ -65,6 +65,18 @@ bool AwaitsReplacement(const Container& container, const model::ApplicationSpec&
   return container.has_successor || (hash && !hash->starts_with(ContainerHash(spec, application)));
 }
 
+// The scheduler removes no such orphan before the next attempt (schedule/adoption.h).
+bool HasHeldOrphan(const model::ClusterView& view, const ServiceSelection& selection,
+                   const model::DesiredState& desired) {
+  const model::Adoption held{model::Adoption::Kind::kAtDesiredState, desired.release,
+                             desired.attempt};
+  return absl::c_any_of(view.TasksOf(selection.app), [&](const auto* entry) {
+    const std::optional<model::Allocation>& allocation = entry->second.allocation;
+    return allocation && allocation->adopted == held &&
+           selection.services.contains(allocation->service());
+  });
+}
+
 bool IsRedefined(const model::VolumeSpec& before, const model::VolumeSpec& now) {
   return !before.external && !now.external &&
          (before.labels != now.labels || OptionsDigestOf(before) != OptionsDigestOf(now));
@@ -245,8 +257,11 @@ Future<Done> RemoveContainers(const Context& context, ServiceSelection selection
                               VolumesToRemove volumes, std::set<std::string> kept_volumes,
                               Disposal disposal) {
   KEELSON_AWAIT_OK(StopInOrder(context, selection));
+  KEELSON_AWAIT_VALUE(tasks, ReadAppView(context, selection.app));
   // The scheduler removes the outdated containers of a stopped service, and creates none.
-  const ServicesEdit outdate = [&selection](const auto& application, model::DesiredState* desired) {
+  const ServicesEdit outdate = [&](const auto& application, model::DesiredState* desired) {
+    // Only an orphan justifies a new attempt, which also replaces the failed containers.
+    if (HasHeldOrphan(tasks, selection, *desired)) ++desired->attempt;
     for (const std::string& name : selection.services) {
       if (application.services.contains(name)) ++desired->renewed[name];
     }

@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/control/apps/service_changes.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "cluster/model/backup_coverage.h"
 #include "cluster/schedule/slots.h"
 #include "cluster/schedule/update_policy.h"
@@ -19,7 +20,8 @@ std::set<std::string> ServicesThatHaveRun(const model::ClusterView& view,
                                           const StoredApplication& stored,
                                           const model::ApplicationSpec& application) {
   const schedule::ReleasePlan plan = schedule::MakePlan({.application = application});
-  const model::DesiredState desired = stored.desired.value_or(model::DesiredState());
+  model::DesiredState desired = stored.desired.value_or(model::DesiredState());
+  RecoverRenewals(view, application, &desired);
   std::set<std::string> names, others;
   for (const auto* const entry : view.TasksOf(application.name)) {
     const model::Task& task = entry->second;

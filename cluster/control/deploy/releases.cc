@@ -9,6 +9,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/deploy.h"
 #include "cluster/control/deploy/one_offs.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/deploy_view.h"
 #include "cluster/control/images/image_choice.h"
 #include "cluster/control/images/image_survey.h"
@@ -146,7 +147,8 @@ Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64
   const Replicas scale = stored.desired ? stored.desired->scale : Replicas();
   if (absl::Status valid = CheckRelease(view, spec, scale); !valid.ok()) co_return valid;
   KEELSON_AWAIT_OK(ObtainShares(context, &view, app, ResourcesOf(app, spec), ShareMode::kStore));
-  const auto resume = [](model::DesiredState& desired, const StoredApplication&) {
+  const auto resume = [&](model::DesiredState& desired, const StoredApplication&) {
+    RecoverRenewals(view, spec, &desired);
     desired.paused = false;
   };
   KEELSON_AWAIT_VALUE(rollout,

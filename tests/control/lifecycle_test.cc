@@ -93,6 +93,16 @@ TEST_F(LostRestartTest, ARestartReplacesTheContainer) {
   EXPECT_NE(OnlyTask(), orphan_);
 }
 
+TEST_F(LostRestartTest, ADeploymentDoesNotRepeatTheAdviceToDeploy) {
+  RunUntil([this] { return !rules_.truth().apps().at(shop_).status.value().waiting.empty(); });
+  // Without a scheduler, the wait sees only the status from before the deployment.
+  for (const auto& host : hosts_) WhenIdle(*host).KillAgent();
+  progress_.clear();
+  const Rollout rollout = Value(Deploy(context_, {.package = Web("good:1")}));
+  EXPECT_TRUE(absl::IsUnavailable(Await(WaitForRollout(context_, rollout)).status()));
+  EXPECT_TRUE(Reported<ServiceWaiting>().empty());
+}
+
 TEST_F(LostRestartTest, AScaleKeepsTheContainer) {
   EXPECT_EQ(Finish(Scale(context_, shop_, {{"web", 2}})), RolloutOutcome::kSucceeded);
   EXPECT_TRUE(rules_.truth().tasks().contains(orphan_));

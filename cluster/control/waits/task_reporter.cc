@@ -1,5 +1,7 @@
 #include "cluster/control/waits/task_reporter.h"
 
+#include <optional>
+
 #include "cluster/control/cluster_reader.h"
 
 namespace keelson::control {
@@ -58,6 +60,10 @@ void TaskReporter::ReportTasks(const model::ClusterView& view) {
 void TaskReporter::ReportWaiting(const model::ClusterView& view) {
   const model::RolloutStatus* const status = FindRolloutStatus(view, app_);
   if (status == nullptr) return;
+  // The reasons of an earlier rollout may advise the very change that the user has just made.
+  const std::optional<model::DesiredState>& desired = view.apps().at(app_).desired;
+  if (desired && (desired->release != status->release || desired->attempt != status->attempt))
+    return;
   std::map<std::string, std::string> current;
   for (const model::Waiting& waiting : status->waiting) current[waiting.service] = waiting.reason;
   for (const auto& [service, reason] : current) {

@@ -74,6 +74,21 @@ TEST_F(OneOffsTest, AnUndoIsRefusedIfOnlyTheMigrationDiffers) {
   EXPECT_EQ(Finish(Value(RollBack(context_, shop_, 1)).rollout), RolloutOutcome::kSucceeded);
 }
 
+TEST_F(OneOffsTest, AnUndoToANamedReleaseReportsWhetherOnlyTheMigrationDiffers) {
+  compose::Package second = Migrated("good:1");
+  second.application.services["migrate"] = Migrated("good:2").application.services.at("migrate");
+  DeployWith(Migrated("good:1"), 0);
+  DeployWith(second, 0);
+  const Rollback without_effect = Value(RollBack(context_, shop_, 1));
+  EXPECT_TRUE(without_effect.only_one_offs_differ);
+  EXPECT_EQ(without_effect.rollout.release, 2);
+  Finish(without_effect.rollout);
+  Up(Migrated("good:2"));
+  const Rollback with_effect = Value(RollBack(context_, shop_, 1));
+  EXPECT_FALSE(with_effect.only_one_offs_differ);
+  Finish(with_effect.rollout);
+}
+
 TEST_F(OneOffsTest, AMigrationThatHasFailedIsLeftOut) {
   DeployWith(Migrated("good:1"), 0);
   EXPECT_NE(DeployWith(Migrated("good:2"), 1), RolloutOutcome::kSucceeded);

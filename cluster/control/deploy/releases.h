@@ -36,6 +36,7 @@ struct Rollback {
   Rollout rollout = {};      // of its copy, which has a new number
   bool never_ready = false;  // as in ReleaseSummary; such a release is restored only by its number
   std::vector<std::string> notes = {};  // For the user: each difference from the earlier release.
+  bool only_one_offs_differ = false;    // They are spared, so no service changes its version.
 };
 
 // Deploys release `to` again, except as SpareOneOffs says. The default is the newest release before

@@ -115,11 +115,16 @@ ExitCode RunUndo(Invocation& invocation) {
   }
   for (const std::string& note : rollback->notes) invocation.err() << note << "\n";
   const ExitCode code = FollowDeployment(session, rollback->rollout);
-  if (code == kOk) {
+  if (code != kOk) return code;
+  if (rollback->only_one_offs_differ) {
+    invocation.out() << app.str() << ": release " << rollback->rollout.release
+                     << " runs; nothing has returned to release " << rollback->restored
+                     << ", because only one-off services differ\n";
+  } else {
     invocation.out() << app.str() << ": release " << rollback->restored
                      << " runs again, as release " << rollback->rollout.release << "\n";
   }
-  return code;
+  return kOk;
 }
 
 ExitCode RunPause(Invocation& invocation) {

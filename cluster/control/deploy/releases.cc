@@ -140,6 +140,10 @@ Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64
     if (absl::Status changes = CheckChanges(tasks, stored, to, *target); !changes.ok())
       co_return changes;
     rollback.notes = SpareOneOffs(tasks, stored, &package.application);
+    const model::Release* const active = stored.ActiveRelease();
+    rollback.only_one_offs_differ =
+        active != nullptr && !rollback.notes.empty() &&
+        model::IsSameInAnyOrder(package.application, active->application);
   }
   const model::ApplicationSpec& spec = package.application;
   KEELSON_AWAIT_VALUE(view, ReadForDeployment(context, package));

@@ -8,8 +8,10 @@
 #include "cluster/control/apps/service_changes.h"
 #include "cluster/control/deploy/releases.h"
 #include "cluster/control/hosts/hosts.h"
+#include "cluster/control/volumes/backups.h"
 #include "cluster/control/volumes/volumes.h"
 #include "cluster/control/waits/service_wait.h"
+#include "cluster/model/codec.h"
 #include "cluster/model/keys.h"
 #include "tests/control/control_fixture.h"
 
@@ -140,6 +142,37 @@ TEST_F(OneOffsTest, TheRerunOfOtherServicesLeavesTheResultOfAMigration) {
   Value(Deploy(context_, {.package = Migrated("good:1")}));
   Value(context_.Sleep(absl::Minutes(1)));
   EXPECT_THAT(Running(), ElementsAre("web good:1"));
+}
+
+TEST_F(OneOffsTest, ARestoreWarnsIfItCannotCheckForUndoneMigrations) {
+  DeployWith(Migrated("good:1"), 0);
+  // The test takes the part of the scheduler leader, which has no backups here.
+  Value(context_.Sleep(absl::Seconds(5)));
+  for (const auto& host : hosts_) WhenIdle(*host).KillAgent();
+  RunUntil([this] { return !rules_.truth().scheduler().has_value(); });
+  const auto has_request = [this] {
+    return !rules_.truth().records().Of<model::BackupRequest>().empty();
+  };
+  model::BackupRequest request{.kind = model::BackupRequest::Kind::kRestore};
+  auto restore = RunBackupRequest(context_, shop_, request);
+  RunUntil(has_request);
+  ASSERT_TRUE(has_request());
+  const std::string key = model::KeyFor<model::BackupRequest>(
+      rules_.truth().records().Of<model::BackupRequest>().begin()->first);
+  const model::SlotId slot{{shop_, "web"}, 1};
+  model::BackupResult result{.volume = "shop_rows", .host = "h1"};
+  result.backup.record = model::Volume{.host = "h1", .owner = slot, .generation = 1};
+  request.results.push_back(result);
+  request.state = model::BackupRequest::State::kDone;
+  Value(client_.kv().PutAsync(key, model::EncodeText(request), {.ignore_lease = true}));
+
+  // The client ends its request just before the check.
+  RunUntil([&] { return !has_request(); });
+  ++way_->cuts;
+  const model::BackupRequest finished = Value(std::move(restore));
+  --way_->cuts;
+  EXPECT_EQ(BackupOutcomeOf(finished), absl::OkStatus());
+  EXPECT_THAT(finished.notes, ElementsAre(HasSubstr("could not check")));
 }
 
 // The migration completes on h2, which is then lost and removed.

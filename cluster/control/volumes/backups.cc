@@ -65,7 +65,12 @@ Future<model::BackupRequest> WithWarningsOfRestore(const Context& context, AppId
                                                    model::BackupRequest restore,
                                                    model::Millis began) {
   KEELSON_AWAIT_RESULT(view, ReadAppView(context, app));
-  if (!view.ok()) co_return std::move(restore);  // The outcome of the restore matters more.
+  if (!view.ok()) {  // The outcome of the restore matters more than this error.
+    restore.notes.push_back(absl::StrCat(
+        "Warning: could not check whether the restored data lacks what a migration has done: ",
+        view.status().message(), ". `kvctl restart -p ", app.str(), " SERVICE` runs one again."));
+    co_return std::move(restore);
+  }
   std::vector<model::BackupResult> restored = restore.results;
   for (model::BackupResult& one : restored) {
     if (restore.from) one.backup.time = 0;  // No service of this application has run on that data.

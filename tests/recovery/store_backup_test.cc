@@ -1,6 +1,5 @@
 // Targets, backups of the store and recoveries, with a real kvd and the restic in PATH.
 #include <gtest/gtest.h>
-#include <unistd.h>
 
 #include <atomic>
 #include <filesystem>
@@ -177,7 +176,8 @@ TEST_F(StoreBackups, AreNotHiddenByOneOfALeaderWhoseClockWasAhead) {
 
 TEST_F(StoreBackups, AreNotBlockedByTheLockOfALeaderThatHasLostItsPower) {
   namespace fs = std::filesystem;
-  if (geteuid() != 0) GTEST_SKIP() << "needs root";
+  if (testing::RunCommand({"unshare", "--uts", "true"}).exit_code != 0)
+    GTEST_SKIP() << "needs the permission to create a UTS namespace";
   ASSERT_EQ(first_.BackUp(), absl::OkStatus());
   const std::string script = directory_.path() + "/restic";
   std::ofstream(script) << "#!/bin/sh\n"

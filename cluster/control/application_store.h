@@ -34,6 +34,7 @@ struct Rollout {
   int64_t revision = 0;                               // at which the change was stored
   std::optional<model::DesiredState> requested = {};  // as the change has left it
   std::set<std::string> services = {};                // that the user has asked for; empty for all
+  std::optional<model::Millis> deadline = {};         // at which the caller cancels its wait
 };
 
 // The read is linearizable, and fails after three seconds without a quorum. DataLoss if a

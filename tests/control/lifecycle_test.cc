@@ -59,6 +59,19 @@ TEST_F(LifecycleTest, ADeploymentAndARestartEndOnlyAfterTheOldContainerBehindAPo
   EXPECT_EQ(running(), 1);
 }
 
+TEST_F(LifecycleTest, TheWaitForAnOldContainerEndsBeforeTheTimeoutOfTheCommand) {
+  const auto published = [](const std::string& image) {
+    return Shop(absl::StrCat(R"("web":{"image":")", image,
+                             R"(","ports":[{"protocol":"udp","published":53,"target":53}]})"));
+  };
+  Up(published("good:1"));
+  Rollout rollout = Value(Deploy(context_, {.package = published("good:2")}));
+  Value(WaitForRollout(context_, rollout));
+  rollout.deadline = context_.now() + 500;
+  EXPECT_EQ(Value(WaitForDeployment(context_, rollout)).Verdict(), absl::OkStatus());
+  EXPECT_LT(context_.now(), rollout.deadline);
+}
+
 class LostRestartTest : public ControlTest {
  protected:
   void SetUp() override {

@@ -26,20 +26,22 @@ class OneOffsTest : public ControlTest {
         R"(","depends_on":{"migrate":{"condition":"service_completed_successfully"}}})"));
   }
   // Waits for the migration to start, and ends it.
-  void EndMigration(int64_t code) {
-    const auto runs_it = [](const auto& host) {
-      const auto* const found = host->engine().Find("shop-migrate-1");
+  void EndMigration(int64_t code, const std::string& name = "shop-migrate-1") {
+    const auto runs_it = [&name](const auto& host) {
+      const auto* const found = host->engine().Find(name);
       return found != nullptr && found->status == "running";
     };
     RunUntil([&] { return std::ranges::any_of(hosts_, runs_it); });
     for (const auto& host : hosts_) {
-      if (runs_it(host)) host->End(host->engine().Find("shop-migrate-1")->id, code);
+      if (runs_it(host)) host->End(host->engine().Find(name)->id, code);
     }
   }
   RolloutOutcome DeployWith(compose::Package package, int64_t code) {
+    const bool has_seed = package.application.services.contains("seed");
     const Rollout rollout =
         Value(Deploy(context_, {.package = std::move(package), .roll_back = false}));
     EndMigration(code);
+    if (has_seed) EndMigration(0, "shop-seed-1");
     return Finish(rollout);
   }
 };
@@ -318,6 +320,42 @@ TEST_F(RemovedOneOffTest, ItRunsAgainAlthoughADependencyLacksAReplica) {
   Value(RemoveVolumeCopies(context_, Value(ListVolumes(context_)), Disposal::kPurge));
   Settle();
   EXPECT_THAT(OnH1(), ::testing::Contains("migrate"));
+}
+
+TEST_F(RemovedOneOffTest, ItWaitsForAnOptionalDatabaseThatIsOnlyStarting) {
+  compose::Package package = WithDatabase("db");
+  model::ServiceSpec migrate = *package.application.services.at("migrate");
+  migrate.depends_on.at("db").required = false;
+  package.application.services["migrate"] = migrate;
+  CompleteAndRemove(package);
+  Value(RemoveVolumeCopies(context_, Value(ListVolumes(context_)), Disposal::kPurge));
+  const auto find = [this](const std::string& service) -> const model::Task* {
+    for (const auto* const entry : rules_.truth().TasksOn("h1")) {
+      if (entry->second.slot()->service.name == service) return &entry->second;
+    }
+    return nullptr;
+  };
+  RunUntil([&] { return find("migrate") != nullptr; });
+  EXPECT_THAT(OnH1(), ::testing::Contains("db"));
+}
+
+TEST_F(RemovedOneOffTest, ALaterOneOffWaitsForItAlthoughTheServiceBetweenThemStaysReady) {
+  compose::Package package = WithDatabase("db");
+  const auto after = [](const std::string& name, const std::string& condition) {
+    return absl::StrCat(R"({"image":"good:1","depends_on":{")", name, R"(":{"condition":"service_)",
+                        condition, R"("}}})");
+  };
+  const compose::Package others = Shop(absl::StrCat(
+      R"("seed":)", after("web", "healthy"), R"(,"front":)", after("seed", "completed_successfully")));
+  for (const auto& [name, spec] : others.application.services)
+    package.application.services[name] = spec;
+  CompleteAndRemove(package);
+  Value(RemoveVolumeCopies(context_, Value(ListVolumes(context_)), Disposal::kPurge));
+  Settle();
+  EXPECT_THAT(OnH1(), ElementsAre("api", "db", "front", "migrate", "web"));
+  EndMigration(0);
+  Settle();
+  EXPECT_THAT(OnH1(), ElementsAre("api", "db", "front", "seed", "web"));
 }
 
 TEST_F(RemovedOneOffTest, ItRunsAgainIfTheVolumeOfADependencyStartsEmpty) {

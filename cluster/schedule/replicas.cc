@@ -259,7 +259,7 @@ class ServiceReplicas {
     const model::RolloutStatus& status = input_.rollout.status();
     if (IsUnderWay(status) && status.new_volumes.empty()) return {};
     if (!IsAwaitedOneOff(service_.service().name, input_.table)) return {};
-    return AbsentDependency(service_, input_.table);
+    return AbsentDependency(service_, input_.table, result_.failures);
   }
 
   std::optional<std::string> ReasonToWait(const Slot& slot) const {

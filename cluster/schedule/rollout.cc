@@ -372,16 +372,21 @@ std::optional<std::string> UnmetDependency(const Service& service, const SlotTab
   return std::nullopt;
 }
 
-std::optional<std::string> AbsentDependency(const ServiceSlots& service, const SlotTable& table) {
+std::optional<std::string> AbsentDependency(const ServiceSlots& service, const SlotTable& table,
+                                            const std::map<std::string, std::string>& failures) {
   using Until = model::Dependency::Condition;
   for (const ServiceSlots* const dependent : WithAllDependencies(service, table)) {
     for (const auto& [name, dependency] : dependent->service().spec->depends_on) {
       const auto found = table.services.find(name);
-      if (found == table.services.end() || !dependency.required) continue;
+      if (found == table.services.end() || (!dependency.required && failures.contains(name)))
+        continue;
       const ServiceSlots& other = found->second;
       const Until until = dependency.condition;
       // Services that were deployed one by one can form a circle.
-      if (&other == &service || (until == Until::kCompleted && dependent != &service)) continue;
+      if (&other == &service ||
+          (until == Until::kCompleted && dependent != &service &&
+           absl::c_linear_search(WithAllDependencies(other, table), &service)))
+        continue;
       const size_t serving = until == Until::kHealthy ? other.ready : other.running;
       if (other.stopped || other.Meets(until) || (until != Until::kCompleted && serving > 0))
         continue;

@@ -1,5 +1,6 @@
 #include "kvctl/apps/rollout_output.h"
 
+#include <algorithm>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
@@ -12,11 +13,21 @@
 namespace keelson::kvctl {
 namespace {
 
+int64_t WaitTimeoutSeconds(const Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  return flags.Has("wait-timeout") ? flags.Int("wait-timeout") : 0;
+}
+
+control::Rollout WithDeadline(Session& session, control::Rollout rollout) {
+  if (const int64_t seconds = WaitTimeoutSeconds(session.invocation()); seconds > 0)
+    rollout.deadline = session.context().now() + 1000 * std::min<int64_t>(seconds, INT32_MAX);
+  return rollout;
+}
+
 // As Session::WaitInterruptibly, but fails once --wait-timeout has passed.
 template <typename T>
 std::optional<absl::StatusOr<T>> WaitWithTimeout(Session& session, client::Future<T> future) {
-  const ParsedFlags& flags = session.invocation().flags();
-  const int64_t seconds = flags.Has("wait-timeout") ? flags.Int("wait-timeout") : 0;
+  const int64_t seconds = WaitTimeoutSeconds(session.invocation());
   if (seconds <= 0) return session.WaitInterruptibly(std::move(future));
   auto timer = session.context().Sleep(absl::Seconds(seconds));
   const std::function<void()> cancel_timer = timer.Canceller();
@@ -85,7 +96,8 @@ ExitCode ReportDetached(const Invocation& invocation, const model::AppId& app) {
 
 ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
   const Invocation& invocation = session.invocation();
-  const auto waited = WaitWithTimeout(session, control::WaitForRollout(session.context(), rollout));
+  const auto waited = WaitWithTimeout(
+      session, control::WaitForRollout(session.context(), WithDeadline(session, rollout)));
   if (!waited) return ReportDetached(invocation, rollout.app);
   if (!waited->ok()) return invocation.Report(waited->status());
   return ReportRollout(invocation.err(), rollout, **waited);
@@ -94,8 +106,9 @@ ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
 ExitCode FollowDeployment(Session& session, const control::Rollout& rollout) {
   const Invocation& invocation = session.invocation();
   const auto print = [&invocation](const std::string& text) { invocation.err() << text << "\n"; };
-  const auto waited =
-      WaitWithTimeout(session, control::WaitForDeployment(session.context(), rollout, print));
+  const auto waited = WaitWithTimeout(
+      session,
+      control::WaitForDeployment(session.context(), WithDeadline(session, rollout), print));
   if (!waited) return ReportDetached(invocation, rollout.app);
   if (!waited->ok()) return invocation.Report(waited->status());
   const control::DeploymentResult& result = **waited;

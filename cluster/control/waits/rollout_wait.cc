@@ -207,9 +207,13 @@ class DeploymentWait {
   // A replaced container serves until it is drained. The timeout covers that and the default grace
   // period; a container with a longer one gets no requests any more.
   Future<Done> AwaitDrains() {
-    const auto drained = [this](const model::ClusterView& view) -> GoalState {
+    absl::Duration timeout = absl::Seconds(20);
+    // The services are ready, so the caller's timeout must not expire. The routes need time too.
+    if (rollout_.deadline)
+      timeout = std::min(timeout, absl::Milliseconds(*rollout_.deadline - context_.now()) / 2);
+    const auto drained = [&](const model::ClusterView& view) -> GoalState {
       if (!MayServeReplacedContainers(view, rollout_.app)) return Reached();
-      return UnderWay{.timeout = absl::Seconds(20)};
+      return UnderWay{.timeout = timeout};
     };
     KEELSON_AWAIT_RESULT(waited, watch_.WaitFor(drained));
     if (!waited.ok() && !absl::IsDeadlineExceeded(waited.status())) co_return waited.status();

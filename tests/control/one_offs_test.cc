@@ -235,16 +235,14 @@ class RemovedOneOffTest : public OneOffsTest {
 TEST_F(RemovedOneOffTest, ARestoreWarnsIfItsDataIsOlderThanTheMigration) {
   DeployWith(WithDatabase("api"), 0);
   const model::Millis before = 0, after = std::numeric_limits<model::Millis>::max();
-  const auto warnings = [this](const std::string& volume, model::Millis saved, model::Millis now) {
+  const auto warnings = [this](const std::string& volume, model::Millis saved) {
     return WarnOfUndoneOneOffs(rules_.truth(), shop_,
-                               {{.volume = volume, .backup = {.time = saved}}}, now);
+                               {{.volume = volume, .backup = {.time = saved}}});
   };
-  EXPECT_THAT(warnings("shop_rows", before, after),
+  EXPECT_THAT(warnings("shop_rows", before),
               ElementsAre(HasSubstr("`kvctl restart -p shop migrate` runs it again")));
-  EXPECT_THAT(warnings("shop_rows", after, after), IsEmpty());
-  EXPECT_THAT(warnings("shop_other", before, after), IsEmpty());
-  EXPECT_THAT(warnings("shop_rows", before, before), ::testing::SizeIs(1))
-      << "it ran during the fetch";
+  EXPECT_THAT(warnings("shop_rows", after), IsEmpty());
+  EXPECT_THAT(warnings("shop_other", before), IsEmpty());
 }
 
 TEST_F(RemovedOneOffTest, TheResultOutlastsTheHostAndTheNextUp) {
@@ -345,8 +343,9 @@ TEST_F(RemovedOneOffTest, ALaterOneOffWaitsForItAlthoughTheServiceBetweenThemSta
     return absl::StrCat(R"({"image":"good:1","depends_on":{")", name, R"(":{"condition":"service_)",
                         condition, R"("}}})");
   };
-  const compose::Package others = Shop(absl::StrCat(
-      R"("seed":)", after("web", "healthy"), R"(,"front":)", after("seed", "completed_successfully")));
+  const compose::Package others =
+      Shop(absl::StrCat(R"("seed":)", after("web", "healthy"), R"(,"front":)",
+                        after("seed", "completed_successfully")));
   for (const auto& [name, spec] : others.application.services)
     package.application.services[name] = spec;
   CompleteAndRemove(package);

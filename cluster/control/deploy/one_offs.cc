@@ -136,8 +136,7 @@ std::vector<std::string> SpareOneOffs(const model::ClusterView& view,
 
 std::vector<std::string> WarnOfUndoneOneOffs(const model::ClusterView& view,
                                              const model::AppId& app,
-                                             const std::vector<model::BackupResult>& restored,
-                                             model::Millis restore_began) {
+                                             const std::vector<model::BackupResult>& restored) {
   const model::Release* const release = ActiveRelease(view, app);
   if (release == nullptr) return {};
   std::set<std::string> warnings;
@@ -149,8 +148,6 @@ std::vector<std::string> WarnOfUndoneOneOffs(const model::ClusterView& view,
     const std::string& name = task.allocation->service();
     const model::Millis began = std::max(task.allocation->since, task.allocation->restarted);
     const auto is_undone = [&](const model::BackupResult& one) {
-      // The restore itself starts the services that mount the volume.
-      if (began >= restore_began && task.allocation->volumes.contains(one.volume)) return false;
       return one.backup.time < std::max(began, task.status->since) &&
              ReachesVolume(release->application, name, one);
     };

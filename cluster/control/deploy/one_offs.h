@@ -19,10 +19,9 @@ std::vector<std::string> SpareOneOffs(const model::ClusterView& view,
                                       model::ApplicationSpec* restored);
 
 // Returns a warning for each one-off service that has run on the data of `restored` after its
-// backup, but not since. It must not run again by itself: the restore may be meant to undo it.
+// backup. It must not run again by itself: the restore may be meant to undo it.
 std::vector<std::string> WarnOfUndoneOneOffs(const model::ClusterView& view,
                                              const model::AppId& app,
-                                             const std::vector<model::BackupResult>& restored,
-                                             model::Millis restore_began);
+                                             const std::vector<model::BackupResult>& restored);
 
 }  // namespace keelson::control

@@ -62,8 +62,7 @@ Future<model::BackupRequest> AwaitBackupRequest(const Context& context, AppId ap
 }
 
 Future<model::BackupRequest> WithWarningsOfRestore(const Context& context, AppId app,
-                                                   model::BackupRequest restore,
-                                                   model::Millis began) {
+                                                   model::BackupRequest restore) {
   KEELSON_AWAIT_RESULT(view, ReadAppView(context, app));
   if (!view.ok()) {  // The outcome of the restore matters more than this error.
     restore.notes.push_back(absl::StrCat(
@@ -75,7 +74,7 @@ Future<model::BackupRequest> WithWarningsOfRestore(const Context& context, AppId
   for (model::BackupResult& one : restored) {
     if (restore.from) one.backup.time = 0;  // No service of this application has run on that data.
   }
-  for (std::string& warning : WarnOfUndoneOneOffs(*view, app, restored, began))
+  for (std::string& warning : WarnOfUndoneOneOffs(*view, app, restored))
     restore.notes.push_back(std::move(warning));
   co_return std::move(restore);
 }
@@ -116,7 +115,7 @@ Future<model::BackupRequest> RunBackupRequest(const Context& context, AppId app,
   const bool has_restored = request.kind == model::BackupRequest::Kind::kRestore && finished.ok() &&
                             !finished->results.empty();
   if (!has_restored) co_return finished;
-  KEELSON_AWAIT_RESULT(restore, WithWarningsOfRestore(context, app, *std::move(finished), began));
+  KEELSON_AWAIT_RESULT(restore, WithWarningsOfRestore(context, app, *std::move(finished)));
   co_return restore;
 }
 

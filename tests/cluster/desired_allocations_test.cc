@@ -147,6 +147,19 @@ TEST_F(DesiredAllocationsTest, AServiceOfAnOldBackupKeepsOffTheVolumeOfAnAdopted
   EXPECT_EQ(desired.local().allocations.size(), 2U);
 }
 
+TEST_F(DesiredAllocationsTest, AnAdoptedContainerGetsTheTimeoutOfAStop) {
+  agent::DesiredAllocations desired = Start("boot 1");
+  DesireOne(desired);
+  const model::TaskId task = cluster_.view().tasks().begin()->first;
+  model::Allocation adopted = *cluster_.view().tasks().at(task).allocation;
+  adopted.adopted.emplace();
+  adopted.stopped = true;
+  adopted.stop_timeout = 300;
+  cluster_.Put(model::AllocationKey(task), model::ToJson(adopted));
+  ASSERT_TRUE(desired.Update(cluster_.view(), kStore));
+  EXPECT_EQ(desired.local().allocations.at(id_).stop_timeout, 300);
+}
+
 TEST_F(DesiredAllocationsTest, WhatAnOldBackupKnowsGoesOnBesideItsSuccessorThatItHasForgotten) {
   agent::DesiredAllocations desired = Start("boot 1");
   DesireOne(desired);

@@ -161,7 +161,9 @@ bool DesiredAllocations::Update(const model::ClusterView& view, const model::Sto
     const auto local = known.find(id);
     if (local != known.end() && (state_.orphaned.contains(id) || allocation->adopted)) {
       // The store has at most the public part of this allocation.
-      next.emplace(id, local->second).first->second.stopped = allocation->stopped;
+      model::Allocation& kept = next.emplace(id, local->second).first->second;
+      kept.stopped = allocation->stopped;
+      kept.stop_timeout = allocation->stop_timeout;
     } else {
       next.emplace(id, ResolveExternalNetworks(*allocation, view, options_.host));
     }

@@ -398,6 +398,30 @@ TEST_F(RemovedOneOffTest, AKeptResultEndsIfADependencyLosesItsVolumeOnAnotherHos
   EXPECT_THAT(OnH1(), ElementsAre("api", "db", "migrate", "web"));
 }
 
+TEST_F(RemovedOneOffTest, AResultOnALiveHostEndsIfTheVolumeOfADependencyIsGivenUp) {
+  AddHost();
+  compose::Package package = WithDatabase("db", "node.hostname != h2");
+  package.application.services["migrate"] =
+      Migrated("good:1", R"(,"depends_on":{"db":{"condition":"service_healthy"}},)"
+                         R"("deploy":{"placement":{"constraints":["node.hostname != h3"]}})")
+          .application.services.at("migrate");
+  Value(CordonHost(context_, "h1"));
+  DeployWith(package, 0);
+  Value(UncordonHost(context_, "h1"));
+  WhenIdle(*hosts_[2]).LosePower();
+  RunUntil([this] { return !rules_.truth().IsLive("h3"); });
+  Value(RemoveHost(context_, "h3", Force::kNo));
+  Settle();
+  const auto lacks_migration = ::testing::Not(::testing::Contains("migrate good:1"));
+  EXPECT_THAT(Running(), lacks_migration);
+
+  ASSERT_FALSE(Value(RemoveVolumes(context_, {"shop_rows"}, std::nullopt)).in_use.has_value());
+  EndMigration(0);
+  EXPECT_THAT(OnH1(), ::testing::Contains("db"));
+  Settle();
+  EXPECT_THAT(Running(), lacks_migration) << "it runs only once";
+}
+
 TEST_F(RemovedOneOffTest, ANewVersionRunsOnceItsAnonymousVolumeIsGivenUp) {
   const auto shop = [](const std::string& image) {
     compose::Package package = Migrated(image);

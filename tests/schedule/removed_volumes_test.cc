@@ -1,0 +1,145 @@
+// A completed migration runs again if its database starts empty after `kvctl volume rm`.
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "cluster/model/volume.h"
+#include "tests/schedule/data_fixture.h"
+
+namespace keelson {
+namespace {
+
+using ::testing::IsEmpty;
+
+// The database is on h1 or h2. The migration completes on h3, which stays live.
+class RemovedVolumesTest : public testing::DataFixture {
+ protected:
+  RemovedVolumesTest() {
+    const auto after = [](const std::string& name, const std::string& condition) {
+      return absl::StrCat(On("h3"), R"(,"depends_on":{")", name, R"(":{"condition":"service_)",
+                          condition, R"("}})");
+    };
+    const std::string db =
+        Service("db", R"({"type":"volume","source":"rows","target":"/d"})",
+                R"(,"deploy":{"placement":{"constraints":["node.hostname != h3"]}})");
+    cluster_.ends["migrate"] = true;
+    Up(absl::StrCat(db, ",", Service("migrate", "", after("db", "healthy")), ",",
+                    Service("web", "", after("migrate", "completed_successfully"))),
+       R"({"rows":{}})");
+    home_ = HostOf("db");
+    first_run_ = cluster_.IdsOf("migrate");
+  }
+
+  void RemoveHome() {
+    cluster_.RemoveHost(home_);
+    cluster_.Settle();
+  }
+  // As `kvctl volume rm` does for the volume of a removed host.
+  void MarkRecordAsRemoved() {
+    model::Volume record = cluster_.view().resources().volumes().at("rows");
+    record.removed = cluster_.now();
+    cluster_.Put(model::VolumeKey("rows"), model::ToJson(record));
+  }
+  void ScaleDatabase(int64_t replicas) {
+    Edit([replicas](model::DesiredState& desired) { desired.scale["db"] = replicas; });
+  }
+  // The agent removes a volume only if no container uses it.
+  void ScaleDownAndRemoveVolume() {
+    ScaleDatabase(0);
+    cluster_.ChangeHost(home_, [this](model::HostInfo& host) {
+      host.volumes.clear();
+      host.volume_records.at("rows").removed = cluster_.now();
+    });
+    cluster_.Settle();
+  }
+  void ExpectSecondRun() const {
+    EXPECT_EQ(HostOf("migrate"), "h3");
+    EXPECT_NE(cluster_.IdsOf("migrate"), first_run_);
+    EXPECT_EQ(cluster_.StatusOf("shop").step, Step::kReady);
+  }
+
+  std::string home_;
+  std::vector<std::string> first_run_;
+};
+
+TEST_F(RemovedVolumesTest, TheMigrationRunsAfterTheEmptyDatabaseAndItsDependentStays) {
+  const std::vector<std::string> web = cluster_.IdsOf("web");
+  RemoveHome();
+  EXPECT_EQ(cluster_.IdsOf("migrate"), first_run_) << "the host may be admitted again";
+  MarkRecordAsRemoved();
+  cluster_.Step();
+  cluster_.Step();
+  EXPECT_THAT(cluster_.IdsOf("migrate"), IsEmpty()) << "the database is not ready";
+  cluster_.Settle();
+  ExpectSecondRun();
+  EXPECT_EQ(cluster_.IdsOf("web"), web);
+}
+
+TEST_F(RemovedVolumesTest, TheMigrationWaitsForTheStartOfAStoppedDatabase) {
+  RemoveHome();
+  Edit([](model::DesiredState& desired) { desired.stopped_services.push_back("db"); });
+  MarkRecordAsRemoved();
+  cluster_.Settle();
+  EXPECT_THAT(cluster_.IdsOf("db"), IsEmpty());
+  EXPECT_EQ(cluster_.IdsOf("migrate"), first_run_);
+  Edit([](model::DesiredState& desired) { desired.stopped_services.clear(); });
+  ExpectSecondRun();
+}
+
+TEST_F(RemovedVolumesTest, TheMigrationWaitsUntilTheDatabaseIsScaledUp) {
+  ScaleDownAndRemoveVolume();
+  EXPECT_EQ(cluster_.IdsOf("migrate"), first_run_);
+  ScaleDatabase(1);
+  ExpectSecondRun();
+}
+
+TEST_F(RemovedVolumesTest, TheMigrationDoesNotRunOnAnUndeletedVolume) {
+  ScaleDownAndRemoveVolume();
+  cluster_.ChangeHost(home_, [](model::HostInfo& host) {
+    host.volumes.push_back("rows");
+    host.volume_records.at("rows").removed.reset();
+    ++host.volume_records.at("rows").generation;
+  });
+  ScaleDatabase(1);
+  EXPECT_EQ(HostOf("db"), home_);
+  EXPECT_EQ(cluster_.IdsOf("migrate"), first_run_);
+}
+
+TEST_F(RemovedVolumesTest, TheMigrationDoesNotRunOnDataThatAUserHasMovedByHand) {
+  ScaleDownAndRemoveVolume();
+  const std::string other = home_ == "h1" ? "h2" : "h1";
+  cluster_.ChangeHost(other, [](model::HostInfo& host) { host.volumes.push_back("rows"); });
+  ScaleDatabase(1);
+  EXPECT_EQ(HostOf("db"), other);
+  EXPECT_EQ(cluster_.IdsOf("migrate"), first_run_);
+}
+
+TEST_F(RemovedVolumesTest, TheMigrationIgnoresAVolumeThatTheImageNoLongerDeclares) {
+  const model::SlotId slot{{model::AppId("shop"), "db"}, 1};
+  const model::Volume unused{.host = home_,
+                             .owner = slot,
+                             .kind = model::DataKind::kAnonymousVolume,
+                             .path = "/old",
+                             .generation = 1,
+                             .removed = cluster_.now()};
+  cluster_.ChangeHost(home_, [&](model::HostInfo& host) {
+    host.volume_records[model::AnonymousVolumeName(slot, "/old")] = unused;
+  });
+  cluster_.Settle();
+  EXPECT_EQ(cluster_.IdsOf("migrate"), first_run_);
+}
+
+TEST_F(RemovedVolumesTest, TheRecordStaysForTheMigrationAndGoesWithTheApplication) {
+  ScaleDownAndRemoveVolume();
+  schedule::Planner planner(cluster_.view());
+  const auto deletes_record = [](const schedule::Action& action) {
+    return std::holds_alternative<schedule::DeleteVolume>(action.change);
+  };
+  EXPECT_FALSE(absl::c_any_of(planner.Decide(cluster_.now()).actions, deletes_record));
+  cluster_.Down("shop");
+  EXPECT_TRUE(absl::c_any_of(planner.Decide(cluster_.now()).actions, deletes_record));
+}
+
+}  // namespace
+}  // namespace keelson

@@ -66,9 +66,11 @@ std::vector<Action> Planner::DecideVolumes() {
   // A volume stays due until the view has its record, because the action may never be written.
   for (const std::string& name : std::exchange(due_volumes_, {})) {
     std::optional<Action> action = ReconcileVolumeRecord(name, view_, index);
-    if (!action) continue;
-    actions.push_back(*std::move(action));
-    due_volumes_.insert(name);
+    // The record of a removed volume also depends on tasks and releases, which the index ignores.
+    const auto record = view_.resources().volumes().find(name);
+    const bool is_removed = record != view_.resources().volumes().end() && record->second.removed;
+    if (action || is_removed) due_volumes_.insert(name);
+    if (action) actions.push_back(*std::move(action));
   }
   return actions;
 }

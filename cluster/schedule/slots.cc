@@ -101,6 +101,25 @@ std::vector<model::DataMount> DataOfDependencies(const model::AppId& app,
   return data;
 }
 
+// Whether a user has removed a volume of the task, or of a dependency, since the task began.
+// A stopped dependency counts only at its start: the task could not reach it before, and the user
+// may still undelete or restore the volume.
+bool PrecedesRemoval(const model::Allocation& allocation, const ServiceSlots& service,
+                     const SlotTable& table, const model::ClusterView& cluster,
+                     const VolumeIndex& index) {
+  for (const ServiceSlots* const other : WithAllDependencies(service, table)) {
+    if (other->stopped || other->service().global) continue;
+    for (const Slot& slot : other->slots) {
+      const model::SlotId id{{allocation.app(), other->service().name}, slot.number};
+      if (other == &service && id != allocation.slot) continue;
+      for (const model::DataMount& mount : DataOfSlot(*other->plan, id, index)) {
+        if (WasRemovedAfter(allocation.since, mount, cluster, index)) return true;
+      }
+    }
+  }
+  return false;
+}
+
 // Whether a completed task must run again, because data that it may have filled starts empty: its
 // own, or that of a dependency. A rollout then runs it before its dependents.
 bool LosesResult(const AppTask& task, const ServiceSlots& service, const SlotTable& table,
@@ -110,6 +129,7 @@ bool LosesResult(const AppTask& task, const ServiceSlots& service, const SlotTab
   const bool host_is_removed = !cluster.hosts().contains(task.id->host);
   // A start follows the stop, and no agent is left to repeat the task.
   if (host_is_removed && service.stopped) return true;
+  if (PrecedesRemoval(*task.allocation, service, table, cluster, placement.volumes())) return true;
   if (!host_is_removed && rollout.new_volumes.empty()) return false;
   const auto starts_empty = [&](const model::DataMount& mount, bool follows_request) {
     const std::optional<model::Volume> volume = placement.volumes().Reported(mount.name);

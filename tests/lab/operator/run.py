@@ -143,11 +143,19 @@ class Run:
         world = self._world
         self._attempt(number, self.wear.require_no_crash)
         self.doctor.heal()
+        self._remove_outdated_copies()
         world.ledgers.await_writes(30)
         self._attempt(number, lambda: world.ledgers.require_whole(world.hosts[number % 3].address))
         self._attempt(number, self._judge_outages)
         world.sync_disks()
         self._attempt(number, self.wear.sample)
+
+    def _remove_outdated_copies(self) -> None:
+        """A move keeps the old copy if its service does not become ready, and later tasks expect only one copy."""
+        for one in self._world.json("volume", "ls")["volumes"]:
+            if one["state"] == "outdated":
+                done = self._world.kvctl("volume", "rm", one["volume"], "--host", one["host"])
+                say(f"    kvctl volume rm {one['volume']} --host {one['host']}: exit code {done.returncode}")
 
     def _judge_outages(self) -> None:
         self.outages += self.doctor.require_reports()

@@ -13,6 +13,7 @@
 #include "cluster/schedule/in_place.h"
 #include "cluster/schedule/misplaced.h"
 #include "cluster/schedule/mutants.h"
+#include "cluster/schedule/one_offs.h"
 #include "cluster/schedule/swarm_templates.h"
 #include "cluster/schedule/update_policy.h"
 #include "cluster/schedule/writers.h"
@@ -253,17 +254,11 @@ class ServiceReplicas {
                         [](const SlotTask& task) { return task.current && task.ready(); });
   }
 
-  // A one-off that runs again must find the data that it prepares, which a service between the two
-  // does not prove: that one may have stayed ready.
-  std::optional<std::string> UnmetDependencyOfRerun() const {
-    const model::RolloutStatus& status = input_.rollout.status();
-    if (IsUnderWay(status) && status.new_volumes.empty()) return {};
-    if (!IsAwaitedOneOff(service_.service().name, input_.table)) return {};
-    return AbsentDependency(service_, input_.table, result_.failures);
-  }
-
   std::optional<std::string> ReasonToWait(const Slot& slot) const {
-    if (auto unmet = UnmetDependencyOfRerun()) return unmet;
+    if (auto unmet =
+            UnmetDependencyOfOneOff(input_.app, service_, input_.table, input_.rollout.status(),
+                                    input_.cluster, placer_.volumes()))
+      return unmet;
     if (AwaitsDependencies(slot)) {
       auto unmet = UnmetDependency(service_.service(), input_.table, input_.rollout.status(),
                                    result_.failures);

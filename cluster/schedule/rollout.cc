@@ -54,14 +54,6 @@ bool HasTaskOf(int64_t release, const ServiceSlots& service) {
                         [&](const Slot& slot) { return absl::c_any_of(slot.tasks, belongs); });
 }
 
-std::string WaitingFor(const std::string& service, model::Dependency::Condition until) {
-  using Until = model::Dependency::Condition;
-  return absl::StrCat("waiting for ", service,
-                      until == Until::kCompleted ? " to complete"
-                      : until == Until::kHealthy ? " to become ready"
-                                                 : " to start");
-}
-
 }  // namespace
 
 Rollout::Rollout(const model::AppId& app, const model::AppView& view, const VolumeIndex& volumes,
@@ -345,6 +337,14 @@ bool AwaitsPreStart(const ServiceSlots& service, const Slot& slot) {
   });
 }
 
+std::string WaitingFor(const std::string& service, model::Dependency::Condition until) {
+  using Until = model::Dependency::Condition;
+  return absl::StrCat("waiting for ", service,
+                      until == Until::kCompleted ? " to complete"
+                      : until == Until::kHealthy ? " to become ready"
+                                                 : " to start");
+}
+
 std::optional<std::string> UnmetDependency(const Service& service, const SlotTable& table,
                                            const model::RolloutStatus& rollout,
                                            const std::map<std::string, std::string>& failures) {
@@ -370,39 +370,6 @@ std::optional<std::string> UnmetDependency(const Service& service, const SlotTab
     return WaitingFor(name, until);
   }
   return std::nullopt;
-}
-
-std::optional<std::string> AbsentDependency(const ServiceSlots& service, const SlotTable& table,
-                                            const std::map<std::string, std::string>& failures) {
-  using Until = model::Dependency::Condition;
-  for (const ServiceSlots* const dependent : WithAllDependencies(service, table)) {
-    for (const auto& [name, dependency] : dependent->service().spec->depends_on) {
-      const auto found = table.services.find(name);
-      if (found == table.services.end() || (!dependency.required && failures.contains(name)))
-        continue;
-      const ServiceSlots& other = found->second;
-      const Until until = dependency.condition;
-      // Services that were deployed one by one can form a circle.
-      if (&other == &service ||
-          (until == Until::kCompleted && dependent != &service &&
-           absl::c_linear_search(WithAllDependencies(other, table), &service)))
-        continue;
-      const size_t serving = until == Until::kHealthy ? other.ready : other.running;
-      if (other.stopped || other.Meets(until) || (until != Until::kCompleted && serving > 0))
-        continue;
-      return WaitingFor(name, until);
-    }
-  }
-  return std::nullopt;
-}
-
-bool IsAwaitedOneOff(const std::string& name, const SlotTable& table) {
-  return absl::c_any_of(table.services, [&](const auto& other) {
-    const auto& needs = other.second.service().spec->depends_on;
-    const auto found = needs.find(name);
-    return found != needs.end() &&
-           found->second.condition == model::Dependency::Condition::kCompleted;
-  });
 }
 
 }  // namespace keelson::schedule

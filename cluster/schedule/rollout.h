@@ -95,12 +95,7 @@ std::optional<std::string> UnmetDependency(const Service& service, const SlotTab
                                            const model::RolloutStatus& rollout,
                                            const std::map<std::string, std::string>& failures);
 
-// Returns a direct or indirect dependency of which not even one replica is in the required state,
-// as the reason for waiting.
-std::optional<std::string> AbsentDependency(const ServiceSlots& service, const SlotTable& table,
-                                            const std::map<std::string, std::string>& failures);
-
-// Whether another service waits for this one to complete.
-bool IsAwaitedOneOff(const std::string& name, const SlotTable& table);
+// "waiting for db to become ready"
+std::string WaitingFor(const std::string& service, model::Dependency::Condition until);
 
 }  // namespace keelson::schedule

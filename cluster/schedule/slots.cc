@@ -11,6 +11,7 @@
 #include "cluster/schedule/misplaced.h"
 #include "cluster/schedule/mutants.h"
 #include "cluster/schedule/neighbours.h"
+#include "cluster/schedule/one_offs.h"
 #include "cluster/schedule/release_changes.h"
 #include "cluster/schedule/update_policy.h"
 #include "cluster/schedule/volumes.h"
@@ -83,71 +84,6 @@ bool IsAbandoned(const AppTask& task, const VolumeIndex& index) {
     return task.complete() && index.Newest(mount.name).value_or(model::Volume()).copied;
   });
   return HasAbandonedCopy(allocation, data, index);
-}
-
-// The data of the services that `service` depends on, directly or through others.
-std::vector<model::DataMount> DataOfDependencies(const model::AppId& app,
-                                                 const ServiceSlots& service,
-                                                 const SlotTable& table, const VolumeIndex& index) {
-  std::vector<model::DataMount> data;
-  for (const ServiceSlots* const other : WithAllDependencies(service, table)) {
-    const std::string& name = other->service().name;
-    if (name == service.service().name || other->service().global) continue;
-    for (const Slot& slot : other->slots) {
-      for (model::DataMount& mount : DataOfSlot(*other->plan, {{app, name}, slot.number}, index))
-        data.push_back(std::move(mount));
-    }
-  }
-  return data;
-}
-
-// Whether a user has removed a volume of the task, or of a dependency, since the task began.
-// A stopped dependency counts only at its start: the task could not reach it before, and the user
-// may still undelete or restore the volume.
-bool PrecedesRemoval(const model::Allocation& allocation, const ServiceSlots& service,
-                     const SlotTable& table, const model::ClusterView& cluster,
-                     const VolumeIndex& index) {
-  for (const ServiceSlots* const other : WithAllDependencies(service, table)) {
-    if (other->stopped || other->service().global) continue;
-    for (const Slot& slot : other->slots) {
-      const model::SlotId id{{allocation.app(), other->service().name}, slot.number};
-      if (other == &service && id != allocation.slot) continue;
-      for (const model::DataMount& mount : DataOfSlot(*other->plan, id, index)) {
-        if (WasRemovedAfter(allocation.since, mount, cluster, index)) return true;
-      }
-    }
-  }
-  return false;
-}
-
-// Whether a completed task must run again, because data that it may have filled starts empty: its
-// own, or that of a dependency. A rollout then runs it before its dependents.
-bool LosesResult(const AppTask& task, const ServiceSlots& service, const SlotTable& table,
-                 const model::RolloutStatus& rollout, Placement& placement) {
-  if (!task.complete() || task.allocation->slot.is_global()) return false;
-  const model::ClusterView& cluster = placement.usage().view();
-  const bool host_is_removed = !cluster.hosts().contains(task.id->host);
-  // A start follows the stop, and no agent is left to repeat the task.
-  if (host_is_removed && service.stopped) return true;
-  if (PrecedesRemoval(*task.allocation, service, table, cluster, placement.volumes())) return true;
-  if (!host_is_removed && rollout.new_volumes.empty()) return false;
-  const auto starts_empty = [&](const model::DataMount& mount, bool follows_request) {
-    const std::optional<model::Volume> volume = placement.volumes().Reported(mount.name);
-    if (!volume || volume->removed) return host_is_removed;
-    const auto request = rollout.new_volumes.find(mount.name);
-    return follows_request && request != rollout.new_volumes.end() &&
-           request->second == volume->generation &&
-           (!cluster.IsLive(volume->host) || model::IsMissing(cluster, mount.name, *volume));
-  };
-  for (const model::DataMount& mount : model::DataOf(*task.allocation)) {
-    // A new anonymous volume of the task concerns no other service.
-    if (starts_empty(mount, mount.kind != model::DataKind::kAnonymousVolume)) return true;
-  }
-  // The task would otherwise repeat for as long as the dependency finds no host.
-  const bool is_older = task.allocation->since < std::max(rollout.since, rollout.new_volumes_at);
-  return absl::c_any_of(
-      DataOfDependencies(task.allocation->app(), service, table, placement.volumes()),
-      [&](const model::DataMount& mount) { return starts_empty(mount, is_older); });
 }
 
 void FollowNeighbours(const Service& service, Placement& placement, SlotTask& task) {

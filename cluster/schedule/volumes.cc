@@ -53,17 +53,15 @@ std::optional<Action> AmendHostnames(const std::string& name, const Volume& reco
                 Cause::kVolumeReported};
 }
 
-// Whether a task that completed before the removal of the volume may still have to run again.
-// REQUIRES: the volume is removed.
+// Whether a completed task may have to run again once the removed volume starts empty.
 bool MayNeedRerun(const std::string& name, const Volume& volume, const model::ClusterView& view) {
   const auto app = view.apps().find(volume.owner.app());
   if (app == view.apps().end()) return false;
   const model::ApplicationSpec* const application = app->second.application();
   if (application == nullptr || !application->volumes.contains(name)) return false;
-  return absl::c_any_of(view.TasksOf(app->first), [&volume](const auto* entry) {
+  return absl::c_any_of(view.TasksOf(app->first), [](const auto* entry) {
     const model::Task& task = entry->second;
-    return task.allocation && task.status && task.status->phase == model::Phase::kComplete &&
-           task.allocation->since < *volume.removed;
+    return task.allocation && task.status && task.status->phase == model::Phase::kComplete;
   });
 }
 
@@ -77,7 +75,7 @@ std::optional<Action> ReconcileVolumeRecord(const std::string& name, const model
   const bool is_recorded = record != view.resources().volumes().end();
   if (!newest) return std::nullopt;
   // The record of a removed volume stays as long as it keeps an outdated copy from being used.
-  // It also stays for WasRemovedAfter, because a stopped service may start much later.
+  // It also stays for LosesResult, because a stopped service may start much later.
   if (newest->removed && index.HostsWithCopy(name).empty()) {
     if (!is_recorded) return std::nullopt;
     if (!MayNeedRerun(name, *newest, view))
@@ -110,19 +108,6 @@ bool HasAbandonedCopy(const model::Allocation& allocation,
     const auto permission = allocation.new_volumes.find(mount.name);
     return permission == allocation.new_volumes.end() ||
            !permission->second.IsPendingAfter(newest->generation);
-  });
-}
-
-bool WasRemovedAfter(model::Millis time, const model::DataMount& mount,
-                     const model::ClusterView& view, const VolumeIndex& index) {
-  const std::optional<Volume> volume = index.Reported(mount.name);
-  if (!volume || !volume->removed || *volume->removed <= time || mount.ephemeral) return false;
-  // A host keeps the files of a removed path, and an image may no longer declare a removed volume.
-  if (mount.kind != model::DataKind::kNamedVolume && view.hosts().contains(volume->host))
-    return false;
-  // A user may have moved the data, or restored it, by hand.
-  return absl::c_all_of(index.HostsWithCopy(mount.name), [&](const std::string& host) {
-    return index.HasUsedCopy(mount.name, host);
   });
 }
 

@@ -35,10 +35,6 @@ std::vector<model::DataMount> DataOfSlot(const ServicePlan& plan, const model::S
 bool HasAbandonedCopy(const model::Allocation& allocation,
                       const std::vector<model::DataMount>& data, const VolumeIndex& index);
 
-// Whether a user removed the volume after `time`, so that its next container finds no data.
-bool WasRemovedAfter(model::Millis time, const model::DataMount& mount,
-                     const model::ClusterView& view, const VolumeIndex& index);
-
 // What the volumes of one new container demand of its host.
 class VolumeNeeds {
  public:

@@ -320,23 +320,6 @@ TEST_F(RemovedOneOffTest, ItRunsAgainAlthoughADependencyLacksAReplica) {
   EXPECT_THAT(OnH1(), ::testing::Contains("migrate"));
 }
 
-TEST_F(RemovedOneOffTest, ItWaitsForAnOptionalDatabaseThatIsOnlyStarting) {
-  compose::Package package = WithDatabase("db");
-  model::ServiceSpec migrate = *package.application.services.at("migrate");
-  migrate.depends_on.at("db").required = false;
-  package.application.services["migrate"] = migrate;
-  CompleteAndRemove(package);
-  Value(RemoveVolumeCopies(context_, Value(ListVolumes(context_)), Disposal::kPurge));
-  const auto find = [this](const std::string& service) -> const model::Task* {
-    for (const auto* const entry : rules_.truth().TasksOn("h1")) {
-      if (entry->second.slot()->service.name == service) return &entry->second;
-    }
-    return nullptr;
-  };
-  RunUntil([&] { return find("migrate") != nullptr; });
-  EXPECT_THAT(OnH1(), ::testing::Contains("db"));
-}
-
 TEST_F(RemovedOneOffTest, ALaterOneOffWaitsForItAlthoughTheServiceBetweenThemStaysReady) {
   compose::Package package = WithDatabase("db");
   const auto after = [](const std::string& name, const std::string& condition) {

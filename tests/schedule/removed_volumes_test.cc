@@ -15,18 +15,24 @@ using ::testing::IsEmpty;
 // The database is on h1 or h2. The migration completes on h3, which stays live.
 class RemovedVolumesTest : public testing::DataFixture {
  protected:
-  RemovedVolumesTest() {
-    const auto after = [](const std::string& name, const std::string& condition) {
-      return absl::StrCat(On("h3"), R"(,"depends_on":{")", name, R"(":{"condition":"service_)",
-                          condition, R"("}})");
-    };
+  RemovedVolumesTest() { Deploy(After("db", "healthy")); }
+
+  static std::string After(const std::string& name, const std::string& condition,
+                           const std::string& more = "") {
+    return absl::StrCat(On("h3"), R"(,"depends_on":{")", name, R"(":{"condition":"service_)",
+                        condition, "\"", more, "}}");
+  }
+  // `migrate` is the keys of the migration, and `other` is one more service.
+  void Deploy(const std::string& migrate,
+              const std::string& other = Service("web", "",
+                                                 After("migrate", "completed_successfully")),
+              const std::string& volume = "{}") {
     const std::string db =
         Service("db", R"({"type":"volume","source":"rows","target":"/d"})",
                 R"(,"deploy":{"placement":{"constraints":["node.hostname != h3"]}})");
     cluster_.ends["migrate"] = true;
-    Up(absl::StrCat(db, ",", Service("migrate", "", after("db", "healthy")), ",",
-                    Service("web", "", after("migrate", "completed_successfully"))),
-       R"({"rows":{}})");
+    Up(absl::StrCat(db, ",", Service("migrate", "", migrate), ",", other),
+       R"({"rows":)" + volume + "}");
     home_ = HostOf("db");
     first_run_ = cluster_.IdsOf("migrate");
   }
@@ -53,6 +59,13 @@ class RemovedVolumesTest : public testing::DataFixture {
     });
     cluster_.Settle();
   }
+  void ExpectSecondRunAfterTheDatabase() {
+    cluster_.Step();
+    cluster_.Step();
+    EXPECT_THAT(cluster_.IdsOf("migrate"), IsEmpty()) << "the database is not ready";
+    cluster_.Settle();
+    ExpectSecondRun();
+  }
   void ExpectSecondRun() const {
     EXPECT_EQ(HostOf("migrate"), "h3");
     EXPECT_NE(cluster_.IdsOf("migrate"), first_run_);
@@ -68,12 +81,41 @@ TEST_F(RemovedVolumesTest, TheMigrationRunsAfterTheEmptyDatabaseAndItsDependentS
   RemoveHome();
   EXPECT_EQ(cluster_.IdsOf("migrate"), first_run_) << "the host may be admitted again";
   MarkRecordAsRemoved();
-  cluster_.Step();
-  cluster_.Step();
-  EXPECT_THAT(cluster_.IdsOf("migrate"), IsEmpty()) << "the database is not ready";
-  cluster_.Settle();
-  ExpectSecondRun();
+  ExpectSecondRunAfterTheDatabase();
   EXPECT_EQ(cluster_.IdsOf("web"), web);
+}
+
+TEST_F(RemovedVolumesTest, TheMigrationWaitsForAnOptionalDatabase) {
+  Deploy(After("db", "healthy", R"(,"required":false)"));
+  RemoveHome();
+  MarkRecordAsRemoved();
+  ExpectSecondRunAfterTheDatabase();
+}
+
+TEST_F(RemovedVolumesTest, AMigrationThatNoServiceAwaitsRunsAfterTheDatabaseToo) {
+  Deploy(After("db", "healthy") + R"(,"restart":"no")", Service("web", "", On("h3")));
+  RemoveHome();
+  MarkRecordAsRemoved();
+  ExpectSecondRunAfterTheDatabase();
+}
+
+TEST_F(RemovedVolumesTest, TheMigrationWaitsForADatabaseBehindAProxyDuringARollout) {
+  Deploy(After("proxy", "healthy") + R"(,"restart":"no")",
+         Service("proxy", "", After("db", "healthy")));
+  ScaleDownAndRemoveVolume();
+  model::DesiredState desired = *cluster_.view().apps().at(model::AppId("shop")).desired;
+  ++desired.attempt;
+  desired.scale.clear();
+  cluster_.Want("shop", desired);
+  ExpectSecondRunAfterTheDatabase();
+}
+
+TEST_F(RemovedVolumesTest, TheMigrationDoesNotRunOnTheKeptFilesOfADevice) {
+  Deploy(After("db", "healthy"), Service("web", "", After("migrate", "completed_successfully")),
+         R"({"driver_opts":{"type":"none","o":"bind","device":"/srv/rows"}})");
+  ScaleDownAndRemoveVolume();
+  ScaleDatabase(1);
+  EXPECT_EQ(cluster_.IdsOf("migrate"), first_run_);
 }
 
 TEST_F(RemovedVolumesTest, TheMigrationWaitsForTheStartOfAStoppedDatabase) {

@@ -1,6 +1,7 @@
 #include "cluster/schedule/one_offs.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -79,43 +80,37 @@ bool HasLostOwnVolume(const AppTask& task, const ServiceSlots& service,
   });
 }
 
-// Returns a dependency that is about to get a container on a removed volume. A stopped one counts
-// only at its start, because the user may still undelete or restore the volume.
-std::optional<std::string> DependencyThatStartsEmpty(const model::AppId& app,
-                                                     const ServiceSlots& service,
-                                                     const SlotTable& table,
-                                                     const model::ClusterView& cluster,
-                                                     const VolumeIndex& index) {
-  for (const ServiceSlots* const other : WithAllDependencies(service, table)) {
-    if (other == &service || other->stopped || other->service().global) continue;
-    for (const Slot& slot : other->slots) {
-      const model::SlotId id{{app, other->service().name}, slot.number};
-      const auto is_empty = [&](const model::DataMount& mount) {
-        return StartsEmptyAfterRemoval(mount, *other->plan, cluster, index);
-      };
-      const auto fills_slot = [&id](const auto* entry) {
-        return entry->second.allocation && entry->second.allocation->slot == id;
-      };
-      if (absl::c_any_of(DataOfSlot(*other->plan, id, index), is_empty) &&
-          absl::c_none_of(cluster.TasksOf(app), fills_slot))
-        return other->service().name;
-    }
-  }
-  return std::nullopt;
+// Whether the service is about to get a container on a removed volume. A stopped one counts only at
+// its start, because the user may still undelete or restore the volume.
+bool StartsEmpty(const model::AppId& app, const ServiceSlots& service,
+                 const model::ClusterView& cluster, const VolumeIndex& index) {
+  if (service.stopped || service.service().global) return false;
+  return absl::c_any_of(service.slots, [&](const Slot& slot) {
+    const model::SlotId id{{app, service.service().name}, slot.number};
+    const auto is_empty = [&](const model::DataMount& mount) {
+      return StartsEmptyAfterRemoval(mount, *service.plan, cluster, index);
+    };
+    const auto fills_slot = [&id](const auto* entry) {
+      return entry->second.allocation && entry->second.allocation->slot == id;
+    };
+    return absl::c_any_of(DataOfSlot(*service.plan, id, index), is_empty) &&
+           absl::c_none_of(cluster.TasksOf(app), fills_slot);
+  });
 }
 
 bool HasStartingContainer(const ServiceSlots& service) {
   const auto starts = [](const SlotTask& task) {
-    return task.current && task.live && !task.failed() && !task.complete() && !task.ready();
+    return task.current && task.live && !task.engine_down && !task.allocation->stopped &&
+           !task.failed() && !task.complete() && !task.ready();
   };
   return absl::c_any_of(service.slots,
                         [&](const Slot& slot) { return absl::c_any_of(slot.tasks, starts); });
 }
 
 // Returns a direct or indirect dependency of which not even one replica is in the required state.
-// It counts while it starts, and with `insists` also while a required one has no container.
+// It counts while it starts. If the service runs again, a required one also counts before that.
 std::optional<std::string> AbsentDependency(const ServiceSlots& service, const SlotTable& table,
-                                            bool insists) {
+                                            bool runs_again, bool is_awaited) {
   using Until = model::Dependency::Condition;
   for (const ServiceSlots* const dependent : WithAllDependencies(service, table)) {
     for (const auto& [name, dependency] : dependent->service().spec->depends_on) {
@@ -127,16 +122,35 @@ std::optional<std::string> AbsentDependency(const ServiceSlots& service, const S
       if (other.stopped || other.Meets(until) || (until != Until::kCompleted && serving > 0))
         continue;
       if (HasStartingContainer(other)) return WaitingFor(name, until);
+      const bool is_earlier_step = until == Until::kCompleted && other.failed == 0;
+      if (!runs_again || !dependency.required || !(is_awaited || is_earlier_step)) continue;
       // Services that were deployed one by one can form a circle.
       const bool is_circle = until == Until::kCompleted && dependent != &service &&
                              absl::c_linear_search(WithAllDependencies(other, table), &service);
-      if (insists && dependency.required && !is_circle) return WaitingFor(name, until);
+      if (!is_circle) return WaitingFor(name, until);
     }
   }
   return std::nullopt;
 }
 
 }  // namespace
+
+void MarkEmptyDependencies(const model::AppId& app, const model::ClusterView& cluster,
+                           const VolumeIndex& index, SlotTable* table) {
+  if (index.empty()) return;
+  std::set<std::string> empty;
+  for (const auto& [name, service] : table->services) {
+    if (StartsEmpty(app, service, cluster, index)) empty.insert(name);
+  }
+  if (empty.empty()) return;
+  for (auto& [name, service] : table->services) {
+    if (!MayPrepareDependencies(service, *table)) continue;
+    for (const ServiceSlots* const other : WithAllDependencies(service, *table)) {
+      if (other != &service && empty.contains(other->service().name))
+        service.empty_dependency = other->service().name;
+    }
+  }
+}
 
 bool LosesResult(const AppTask& task, const ServiceSlots& service, const SlotTable& table,
                  const model::RolloutStatus& rollout, Placement& placement) {
@@ -145,10 +159,7 @@ bool LosesResult(const AppTask& task, const ServiceSlots& service, const SlotTab
   const bool host_is_removed = !cluster.hosts().contains(task.id->host);
   // A start follows the stop, and no agent is left to repeat the task.
   if (host_is_removed && service.stopped) return true;
-  if (HasLostOwnVolume(task, service, cluster, placement.volumes())) return true;
-  if (MayPrepareDependencies(service, table) &&
-      DependencyThatStartsEmpty(task.allocation->app(), service, table, cluster,
-                                placement.volumes()))
+  if (service.empty_dependency || HasLostOwnVolume(task, service, cluster, placement.volumes()))
     return true;
   if (!host_is_removed && rollout.new_volumes.empty()) return false;
   const auto starts_empty = [&](const model::DataMount& mount, bool follows_request) {
@@ -170,19 +181,20 @@ bool LosesResult(const AppTask& task, const ServiceSlots& service, const SlotTab
       [&](const model::DataMount& mount) { return starts_empty(mount, is_older); });
 }
 
-std::optional<std::string> UnmetDependencyOfOneOff(const model::AppId& app,
-                                                   const ServiceSlots& service,
+std::optional<std::string> UnmetDependencyOfOneOff(const ServiceSlots& service, const Slot& slot,
                                                    const SlotTable& table,
-                                                   const model::RolloutStatus& rollout,
-                                                   const model::ClusterView& cluster,
-                                                   const VolumeIndex& index) {
+                                                   const model::RolloutStatus& rollout) {
   if (!MayPrepareDependencies(service, table)) return std::nullopt;
+  const bool is_awaited = IsAwaitedOneOff(service.service().name, table);
+  // A service whose container has not completed may be a server, whose replacement is urgent.
+  if (!is_awaited &&
+      !absl::c_all_of(slot.tasks, [](const SlotTask& task) { return task.complete(); }))
+    return std::nullopt;
   // LosesResult would end the result of this run at once.
-  if (const auto name = DependencyThatStartsEmpty(app, service, table, cluster, index))
-    return WaitingFor(*name, model::Dependency::Condition::kStarted);
-  const bool runs_again = !IsUnderWay(rollout) || !rollout.new_volumes.empty();
-  return AbsentDependency(service, table,
-                          runs_again && IsAwaitedOneOff(service.service().name, table));
+  if (service.empty_dependency)
+    return WaitingFor(*service.empty_dependency, model::Dependency::Condition::kStarted);
+  return AbsentDependency(service, table, !IsUnderWay(rollout) || !rollout.new_volumes.empty(),
+                          is_awaited);
 }
 
 }  // namespace keelson::schedule

@@ -29,8 +29,6 @@ class Placer {
         now_(now),
         data_(app, cluster, placement.volumes(), plan, rollout.new_volumes) {}
 
-  const VolumeIndex& volumes() const { return placement_.volumes(); }
-
   // For an application whose containers must be together: chooses their host.
   void ChooseSharedHost(const std::vector<AppTask>& tasks, const model::RolloutStatus& rollout);
   const std::optional<std::string>& shared_host() const { return shared_host_; }

@@ -255,9 +255,7 @@ class ServiceReplicas {
   }
 
   std::optional<std::string> ReasonToWait(const Slot& slot) const {
-    if (auto unmet =
-            UnmetDependencyOfOneOff(input_.app, service_, input_.table, input_.rollout.status(),
-                                    input_.cluster, placer_.volumes()))
+    if (auto unmet = UnmetDependencyOfOneOff(service_, slot, input_.table, input_.rollout.status()))
       return unmet;
     if (AwaitsDependencies(slot)) {
       auto unmet = UnmetDependency(service_.service(), input_.table, input_.rollout.status(),

@@ -196,6 +196,7 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
     SetUpdatePolicy(app, view, rollout, placement.volumes(), slots);
     SetRollbackPolicy(app, view, rollout, placement.volumes(), slots);
   }
+  MarkEmptyDependencies(app, placement.usage().view(), placement.volumes(), &table);
   for (const AppTask& task : tasks) {
     const auto found = table.services.find(task.allocation->service());
     if (found == table.services.end()) {

@@ -55,6 +55,8 @@ struct ServiceSlots {
   size_t complete = 0;
   size_t failed = 0;
   std::optional<std::string> failure = {};  // The first one: "web on h1: ended with 1".
+  // Of a one-off: a direct or indirect dependency that is about to start on a removed volume.
+  std::optional<std::string> empty_dependency = {};
 
   const Service& service() const { return plan->service; }
   // Whether all slots are in the state for which a dependent service waits.

@@ -110,6 +110,33 @@ TEST_F(RemovedVolumesTest, TheMigrationWaitsForADatabaseBehindAProxyDuringARollo
   ExpectSecondRunAfterTheDatabase();
 }
 
+TEST_F(RemovedVolumesTest, ASeedRunsAgainOnlyAfterTheMigration) {
+  cluster_.ends["seed"] = true;
+  Deploy(After("db", "healthy"), Service("seed", "", After("migrate", "completed_successfully")));
+  RemoveHome();
+  MarkRecordAsRemoved();
+  cluster_.Step();
+  for (int step = 0; step < 10 && cluster_.IdsOf("migrate").empty(); ++step) cluster_.Step();
+  EXPECT_THAT(cluster_.IdsOf("seed"), IsEmpty());
+  cluster_.Settle();
+  ExpectSecondRun();
+  EXPECT_EQ(HostOf("seed"), "h3");
+}
+
+TEST_F(RemovedVolumesTest, AWorkerLeavesItsLostHostWhileItsDatabaseIsStarting) {
+  Deploy(After("db", "healthy"),
+         Service("worker", "",
+                 R"(,"depends_on":{"db":{"condition":"service_healthy"}},)"
+                 R"("deploy":{"placement":{"constraints":["node.hostname != )" +
+                     home_ + "\"]}}"));
+  const model::TaskId db = cluster_.view().TasksOn(home_).front()->first;
+  cluster_.Say(db, {.phase = model::Phase::kStarting});
+  cluster_.Lose(HostOf("worker"));
+  const std::vector<std::string> before = cluster_.IdsOf("worker");
+  cluster_.Step();
+  EXPECT_NE(cluster_.IdsOf("worker"), before);
+}
+
 TEST_F(RemovedVolumesTest, TheMigrationDoesNotRunOnTheKeptFilesOfADevice) {
   Deploy(After("db", "healthy"), Service("web", "", After("migrate", "completed_successfully")),
          R"({"driver_opts":{"type":"none","o":"bind","device":"/srv/rows"}})");

@@ -27,7 +27,7 @@ namespace {
 using google::protobuf::Message;
 using google::protobuf::MethodDescriptor;
 
-const MethodDescriptor& MethodOf(std::string rpc) {
+const MethodDescriptor* MethodOf(std::string rpc) {
   // One message of each file: else the linker leaves out what the file describes.
   static const google::protobuf::Descriptor* const linked[] = {
       etcdserverpb::RangeRequest::descriptor(),
@@ -45,7 +45,7 @@ const MethodDescriptor& MethodOf(std::string rpc) {
   std::replace(rpc.begin(), rpc.end(), '/', '.');
   const MethodDescriptor* const method = pool->FindMethodByName(rpc);
   KEELSON_CHECK(method != nullptr, "each RPC is in a .proto file");
-  return *method;
+  return method;
 }
 
 std::unique_ptr<Message> RequestOf(const MethodDescriptor& method, const std::string& text) {
@@ -85,7 +85,7 @@ AnyCaller::AnyCaller(const std::string& endpoint)
 
 std::string AnyCaller::Call(const std::string& rpc, const std::string& request,
                             const std::string& token) {
-  const MethodDescriptor& method = MethodOf(rpc);
+  const MethodDescriptor& method = *MethodOf(rpc);
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(20));
   if (!token.empty()) context.AddMetadata("token", token);
@@ -120,7 +120,7 @@ std::string AnyCaller::Call(const std::string& rpc, const std::string& request,
 std::string AnyCaller::Post(const std::string& path, const std::string& rpc,
                             const std::string& request, const std::string& token) {
   std::string json;
-  const auto message = RequestOf(MethodOf(rpc), request);
+  const auto message = RequestOf(*MethodOf(rpc), request);
   KEELSON_CHECK(google::protobuf::util::MessageToJsonString(*message, &json).ok(),
                 "every request can be JSON");
   differential::HttpConnection connection(endpoint_);

@@ -53,7 +53,10 @@ def units_of_build(only: str) -> list[Unit]:
 
 def debian_compiler(suite: str, packages: list[str]) -> list[str]:
     def make(_: Path, result: Path) -> None:
+        # mmdebstrap ignores this machine's settings, which may accept the older index of a mirror.
+        settings = run("apt-config", "dump", "Acquire::Check-Valid-Until").stdout.splitlines()
         run("mmdebstrap", "--variant=extract", f"--include=base-files,{','.join(packages)}",
+            *(f"--aptopt={setting}" for setting in settings),
             suite, result, SOURCE.format(suite=suite), timeout=1800)
 
     digest = hashlib.sha256(" ".join(packages).encode()).hexdigest()[:12]

@@ -8,16 +8,27 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/try.h"
 #include "base/version.h"
 #include "cluster/agent/network/host_links.h"
 #include "cluster/api/skopeo_pull.h"
 #include "cluster/discovery/index_reads.h"
 #include "cluster/drivers/engine/logins.h"
+#include "cluster/drivers/engine/system_api.h"
+#include "cluster/drivers/rsync/listing.h"
 #include "cluster/kvagent/log.h"
 #include "cluster/kvagent/permissions.h"
 
 namespace keelson::agent {
 namespace {
+
+// Blocks. The containerd image store keeps the layers in a directory of its own.
+absl::StatusOr<Done> FlushImages(const engine::Docker& docker) {
+  rsync::Flush("/var/lib/containerd").IgnoreError();
+  KEELSON_TRY_VALUE(info, docker.Run(engine::InspectSystem()));
+  KEELSON_TRY(rsync::Flush(info.directory));
+  return Done();
+}
 
 int64_t Now() { return absl::ToUnixMillis(absl::Now()); }
 
@@ -124,6 +135,7 @@ Images::Options HostAgent::ImageOptions() {
           .load_copy = [this](const auto& copy,
                               const auto& progress) { return peers_.LoadCopy(copy, progress); },
           .pull_decompressed = pull_decompressed,
+          .flush = [this] { return workers_.Run([this] { return FlushImages(docker_); }); },
           .now = Now,
           .log = ProcessLog()};
 }
@@ -159,6 +171,7 @@ api::ImageHandler HostAgent::ImageHandler() {
     return result.GetFuture();
   };
   const auto uploaded = [this](const std::string& id, api::ImageOrigin origin) {
+    if (origin == api::ImageOrigin::kNew) FlushImages(docker_).IgnoreError();
     loop_.Post(
         [this, id, origin] { images_.RecordUpload(id, origin == api::ImageOrigin::kNew, kKeep); });
   };

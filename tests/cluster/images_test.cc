@@ -29,11 +29,13 @@ class ImagesTest : public ::testing::Test {
     };
     return std::make_unique<Images>(
         Images::Parts{host_.loop, engine_, host_.workers, host_.disk},
-        Images::Options{.path = "/data/images.json",
-                        .logins = directory_.path(),
-                        .find_copies = [this](const std::string&) { return host_.Ready(others_); },
-                        .load_copy = load_copy,
-                        .now = [this] { return now_; }});
+        Images::Options{
+            .path = "/data/images.json",
+            .logins = directory_.path(),
+            .find_copies = [this](const std::string&) { return host_.Ready(others_); },
+            .load_copy = load_copy,
+            .flush = [this] { return flushes_ ? host_.Ready(client::Done()) : never_.GetFuture(); },
+            .now = [this] { return now_; }});
   }
 
   // Returns the engine's name of the image, or the error.
@@ -51,6 +53,8 @@ class ImagesTest : public ::testing::Test {
   const testing::TempDir directory_;
   std::vector<ImageCopy> others_;
   int copied_ = 0;
+  bool flushes_ = true;
+  const client::Promise<client::Done> never_{host_.loop};
   int64_t now_ = 1'000'000;
   std::unique_ptr<Images> images_ = Make();
 };
@@ -68,6 +72,45 @@ TEST_F(ImagesTest, AnImageThatItsRegistryRefusesIsCopiedFromAHostThatHasIt) {
   EXPECT_EQ(Fetch(kWebImage), "sha256:a");
   EXPECT_EQ(images_->IdOf(kWebImage), "sha256:a");
   EXPECT_EQ(copied_, 1);
+}
+
+TEST_F(ImagesTest, AnImageThatWasNotOnTheDiskAtAPowerLossIsPulledAgain) {
+  engine_.images().Publish(kWebImage, "sha256:a");
+  flushes_ = false;
+  const auto interrupted = images_->Fetch({.name = kWebImage});
+  host_.Advance(absl::Seconds(1));
+  ASSERT_TRUE(engine_.images().Has(kWebImage));
+  flushes_ = true;
+  const std::unique_ptr<Images> former = std::exchange(images_, Make());
+  EXPECT_EQ(Fetch(kWebImage), kWebImage);
+  EXPECT_THAT(engine_.asked(), ::testing::Contains(HasSubstr("DELETE /images/")));
+  EXPECT_TRUE(engine_.images().Has(kWebImage));
+}
+
+TEST_F(ImagesTest, AnInterruptedCopyIsReplacedOnlyIfAHostStillHasTheImage) {
+  for (const bool has_source : {false, true}) {
+    const std::string id = has_source ? "sha256:a" : "sha256:b";
+    others_ = {{"h2", id}};
+    flushes_ = false;
+    const auto interrupted = images_->Fetch({.name = id});
+    host_.Advance(absl::Seconds(1));
+    flushes_ = true;
+    copied_ = 0;
+    if (!has_source) others_.clear();
+    const std::unique_ptr<Images> former = std::exchange(images_, Make());
+    EXPECT_EQ(Fetch(id), id);
+    EXPECT_EQ(copied_, has_source ? 1 : 0);
+  }
+}
+
+TEST_F(ImagesTest, AnImageThatIsOnTheDiskOutlastsTheAgent) {
+  engine_.images().Publish(kWebImage, "sha256:a");
+  EXPECT_EQ(Fetch(kWebImage), kWebImage);
+  host_.Advance(absl::Seconds(1));
+  const std::unique_ptr<Images> former = std::exchange(images_, Make());
+  engine_.images().Publish(kWebImage, "sha256:b");
+  EXPECT_EQ(Fetch(kWebImage), kWebImage);
+  EXPECT_EQ(engine_.images().IdOf(kWebImage), "sha256:a");
 }
 
 TEST_F(ImagesTest, WhatIsThereUnderTheSameIdIsNotCopied) {

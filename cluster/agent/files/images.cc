@@ -44,6 +44,9 @@ Images::Images(const Parts& parts, Options options)
   auto records = text.ok() ? ReadImageRecords(*text) : text.status();
   if (records.ok()) {
     records_ = *std::move(records);
+    for (const auto& [name, record] : records_) {
+      if (record.owned && record.id.empty()) interrupted_.insert(name);
+    }
   } else if (!absl::IsNotFound(records.status())) {
     options_.log.Warn("can't read the image records; unused images may stay", records.status());
   }
@@ -57,7 +60,7 @@ client::Future<std::string> Images::Fetch(ImageRequest request) {
 }
 
 Background Images::RunTransfer(ImageRequest request) {
-  KEELSON_AWAIT_RESULT(result, FindOrDownload(request));
+  KEELSON_AWAIT_RESULT(result, FindOrReplace(request));
   const auto waiting = waiting_.extract({request.name, request.pull.login});
   KEELSON_CHECK(!waiting.empty(), "a transfer has at least one request");
   for (const client::Promise<std::string>& promise : waiting.mapped()) promise.Set(result);
@@ -81,13 +84,49 @@ client::Future<std::optional<std::string>> Images::FindHere(ImageRequest request
   co_return id;
 }
 
+// Yields the names or ids under which the engine may have the image. Yields none if neither the
+// registry nor a host could deliver the image again.
+client::Future<std::set<std::string>> Images::ReplaceableNames(ImageRequest request) {
+  std::set<std::string> names;
+  KEELSON_AWAIT_RESULT(pulled, Pull(request));
+  if (pulled.ok()) names.insert(*pulled);
+  KEELSON_AWAIT_RESULT(copies, options_.find_copies(request.name));
+  if (!copies.ok()) co_return std::move(names);
+  for (const ImageCopy& copy : *copies) {
+    KEELSON_AWAIT_RESULT(here, parts_.link.Run(engine::InspectImage(copy.id)));
+    // An image with a tag may belong to the operator.
+    if (here.ok() ? here->tags.empty() : engine::IsDamagedLayer(here.status()))
+      names.insert(copy.id);
+  }
+  co_return std::move(names);
+}
+
+// The engine reuses the layers of an interrupted transfer, and only the removal of a complete image
+// discards them. It refuses that removal if a container uses the image.
+client::Future<std::string> Images::FindOrReplace(ImageRequest request) {
+  KEELSON_AWAIT_RESULT(found, FindOrDownload(request));
+  if (!interrupted_.contains(request.name)) co_return found;
+  if (!found.ok() && !engine::IsDamagedLayer(found.status())) co_return found;
+  KEELSON_AWAIT_VALUE(removable, ReplaceableNames(request));
+  if (removable.empty()) co_return found;
+  for (const std::string& name : removable) {
+    KEELSON_AWAIT_RESULT(removed, parts_.link.Run(engine::RemoveImage(name)));
+    if (!removed.ok() && !engine::IsEngineError(removed.status())) co_return removed.status();
+  }
+  interrupted_.erase(request.name);
+  KEELSON_AWAIT_RESULT(again, FindOrDownload(request));
+  co_return again;
+}
+
 client::Future<std::string> Images::FindOrDownload(ImageRequest request) {
   KEELSON_AWAIT_VALUE(here, FindHere(request));
   if (here) co_return *here;
   // Recorded first, so that the next agent owns the image if this one ends during the pull.
   Record(request, "", /*owned=*/true);
+  KEELSON_AWAIT(file_.Flush());
   KEELSON_AWAIT_RESULT(pulled, Pull(request));
   if (pulled.ok()) {
+    if (options_.flush) KEELSON_AWAIT(options_.flush());
     KEELSON_AWAIT_VALUE(image, parts_.link.Run(engine::InspectImage(*pulled)));
     Record(request, image.id, /*owned=*/true);
     co_return pulled;
@@ -139,6 +178,7 @@ client::Future<std::string> Images::CopyFromPeer(ImageRequest request) {
   for (const ImageCopy& copy : copies) {
     KEELSON_AWAIT_RESULT(loaded, options_.load_copy(copy, request.progress));
     if (loaded.ok()) {
+      if (options_.flush) KEELSON_AWAIT(options_.flush());
       Record(request, *loaded, /*owned=*/true);
       co_return loaded;
     }

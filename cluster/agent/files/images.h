@@ -3,6 +3,9 @@
 // An image comes from its registry or, failing that, from another host. A copy from a host loses
 // its name, so the agent records names and ids in a file. The file also says which images the agent
 // has fetched; it never removes any other image.
+//
+// Docker does not flush the layers that it unpacks, so a power loss can leave their files empty. An
+// image therefore gets its id in the file only once it is on the disk.
 #pragma once
 
 #include <cstdint>
@@ -57,6 +60,8 @@ class Images {
         load_copy = {};
     // Pulls an image whose compression the engine does not know, and yields its id.
     std::function<client::Future<std::string>(const ImageRequest& request)> pull_decompressed = {};
+    // Yields once the engine's files are on the disk.
+    std::function<client::Future<Done>()> flush = {};
     std::function<int64_t()> now = {};  // milliseconds since 1970
     AgentLog log = {};
   };
@@ -82,6 +87,8 @@ class Images {
   using Transfer = std::pair<std::string, std::string>;  // the name and the login
 
   Background RunTransfer(ImageRequest request);
+  client::Future<std::set<std::string>> ReplaceableNames(ImageRequest request);
+  client::Future<std::string> FindOrReplace(ImageRequest request);
   client::Future<std::string> FindOrDownload(ImageRequest request);
   client::Future<std::optional<std::string>> FindHere(ImageRequest request);
   client::Future<std::string> Pull(ImageRequest request);
@@ -94,6 +101,7 @@ class Images {
   const Parts parts_;
   const Options options_;
   ImageRecords records_;
+  std::set<std::string> interrupted_;  // the images whose transfer the last agent has not finished
   std::map<Transfer, std::vector<client::Promise<std::string>>> waiting_;
   SavedFile file_;
   Scope scope_;

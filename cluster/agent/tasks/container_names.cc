@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/tasks/names.h"
 #include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/image_api.h"
 
 namespace keelson::agent {
 namespace {
@@ -31,6 +32,12 @@ client::Future<std::optional<engine::Container>> FindNameHolder(client::EventLoo
   while (loop.Now() < deadline) {
     KEELSON_AWAIT_RESULT(holder, link.Run(engine::InspectContainer(name)));
     if (!holder.ok() && !engine::IsEngineError(holder.status())) co_return holder.status();
+    if (engine::IsDamagedLayer(holder.status())) {
+      KEELSON_AWAIT_OK(tasks.RefreshAll());
+      co_return absl::FailedPreconditionError(absl::StrCat(
+          "a power loss has damaged the container ", name, " (", holder.status().message(),
+          "); if this error stays, remove it on the host with `docker rm`"));
+    }
     if (!holder.ok()) co_return std::optional<engine::Container>();
     const Task* const task = TaskOfContainer(tasks, *holder);
     const bool removing =

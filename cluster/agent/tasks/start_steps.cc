@@ -351,7 +351,13 @@ StartSteps::Result StartSteps::CreateContainer(Attempt& attempt) {
   if (reserved) addresses_.Release(*reserved);
   if (!created.ok()) co_return created.status();
   KEELSON_AWAIT_OK(parts_.tasks.Refresh(*created));
-  co_return Next::kContinue;
+  if (parts_.tasks.Acting(attempt.allocation.id).observed.container) co_return Next::kContinue;
+  KEELSON_AWAIT_RESULT(inspected, parts_.link.Run(engine::InspectContainer(*created)));
+  if (!engine::IsDamagedLayer(inspected.status())) co_return Next::kContinue;
+  KEELSON_AWAIT(parts_.link.Run(engine::RemoveContainer(*created, engine::IfRunning::kFail)));
+  co_return absl::FailedPreconditionError(absl::StrCat(
+      "a power loss has damaged the image (", inspected.status().message(), "); run `docker rmi ",
+      attempt.spec.image, "` on the host, so that it is fetched again"));
 }
 
 StartSteps::Result StartSteps::OpenGate(Attempt& attempt) {

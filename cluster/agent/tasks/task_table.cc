@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/image_api.h"
 
 namespace keelson::agent {
 namespace {
@@ -95,13 +96,17 @@ std::set<std::string> TaskTable::UsedAddresses() const {
   return addresses;
 }
 
-client::Future<Done> TaskTable::Refresh(std::string container) {
+client::Future<Done> TaskTable::Refresh(std::string container, IfDamaged if_damaged) {
   KEELSON_AWAIT_RESULT(inspected, link_.Run(engine::InspectContainer(container)));
   if (inspected.ok()) {
     const auto id = Id::Parse(inspected->Label(engine::kAllocationLabel));
     if (id) Record(*id, *inspected);
   } else if (absl::IsNotFound(inspected.status())) {
     Forget(container);
+  } else if (engine::IsDamagedLayer(inspected.status()) && if_damaged == IfDamaged::kRemove) {
+    KEELSON_AWAIT_RESULT(removed,
+                         link_.Run(engine::RemoveContainer(container, engine::IfRunning::kFail)));
+    if (removed.ok()) Forget(container);
   } else if (!engine::IsEngineError(inspected.status())) {
     co_return inspected.status();
   }
@@ -113,7 +118,7 @@ client::Future<Done> TaskTable::RefreshAll() {
   std::set<std::string> refreshed;
   for (const engine::ContainerSummary& container : listed) {
     refreshed.insert(container.id);
-    KEELSON_AWAIT_OK(Refresh(container.id));
+    KEELSON_AWAIT_OK(Refresh(container.id, IfDamaged::kRemove));
   }
   // A container that the list lacks was either removed or created after the list was made.
   std::set<std::string> unlisted;

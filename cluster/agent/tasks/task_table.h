@@ -83,7 +83,9 @@ class TaskTable {
 
   // Inspects one container, or all of Keelson's. Fails only if the engine gives no response or, for
   // RefreshAll, no list.
-  client::Future<Done> Refresh(std::string container);
+  // RefreshAll removes the stopped containers that a power loss has damaged.
+  enum class IfDamaged { kIgnore, kRemove };
+  client::Future<Done> Refresh(std::string container, IfDamaged if_damaged = IfDamaged::kIgnore);
   client::Future<Done> RefreshAll();
 
   // Records the code with which a container has exited. The engine may have restarted it since.

@@ -212,6 +212,14 @@ Operation<client::Done> RemoveImage(const std::string& image) {
   return Command({.method = "DELETE", .path = "/images/" + image});
 }
 
+bool IsDamagedLayer(const absl::Status& status) {
+  const auto has = [&status](const char* text) {
+    return absl::StrContains(status.message(), text);
+  };
+  return absl::IsUnknown(status) && ((has("readlink ") && has(": invalid argument")) ||
+                                     (has("RWLayer of container ") && has(" is unexpectedly nil")));
+}
+
 Operation<client::Done> PullImage(const std::string& image, const PullOptions& options,
                                   ImageProgress progress) {
   Request request{.method = "POST", .path = "/images/create", .timeout = kTransferTimeout};

@@ -41,6 +41,10 @@ Operation<ImageStore> InspectImageStore();
 // AlreadyExists: a container uses the image.
 Operation<client::Done> RemoveImage(const std::string& image);
 
+// Whether an inspection has failed because a power loss has emptied the files that link the layers
+// of an image or a container (moby/moby#35747). The engine can still remove it.
+bool IsDamagedLayer(const absl::Status& status);
+
 // Reports the bytes transferred so far; `total` is 0 while it is unknown. Runs on any thread.
 using ImageProgress = std::function<void(int64_t done, int64_t total)>;
 

@@ -102,7 +102,7 @@ class World:
         self.sync_disks()
 
     def sync_disks(self) -> None:
-        """Docker does not sync the layers that it pulls, and the lab's dpkg syncs nothing."""
+        """The lab's dpkg syncs nothing."""
         for host in self.machines_that_are_on():
             host.run("sync", "-f", "/var/lib/docker", timeout=300)
 

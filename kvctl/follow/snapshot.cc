@@ -22,7 +22,7 @@ int64_t MainRevisionOf(std::string_view key) {
 absl::Status ParseRecord(std::string_view bytes, google::protobuf::MessageLite* message) {
   if (message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
     return absl::OkStatus();
-  return absl::DataLossError("the snapshot has an invalid " + message->GetTypeName());
+  return absl::DataLossError("the snapshot has an invalid " + std::string(message->GetTypeName()));
 }
 
 }  // namespace

@@ -292,7 +292,10 @@ TEST_F(RemovedOneOffTest, ItRunsAgainOnceItsVolumeIsGivenUp) {
   CompleteAndRemove(WithRows());
   Value(RemoveVolumeCopies(context_, Value(ListVolumes(context_)), Disposal::kPurge));
   Settle();
-  EXPECT_THAT(OnH1(), ElementsAre("migrate", "web"));
+  EXPECT_THAT(OnH1(), ElementsAre("migrate"));
+  EndMigration(0);
+  Settle();
+  EXPECT_THAT(OnH1(), ElementsAre("web"));
 }
 
 TEST_F(RemovedOneOffTest, TheResultLeavesTogetherWithTheDataOfADependency) {

@@ -18,7 +18,7 @@ bool LosesResult(const AppTask& task, const ServiceSlots& service, const SlotTab
                  const model::RolloutStatus& rollout, Placement& placement);
 
 // A one-off must find the data that it prepares, which a service between the two does not prove:
-// that one may have stayed ready. Returns a direct or indirect dependency as the reason for waiting.
+// that one may have stayed ready. Returns the direct or indirect dependency to wait for.
 std::optional<std::string> UnmetDependencyOfOneOff(const ServiceSlots& service, const Slot& slot,
                                                    const SlotTable& table,
                                                    const model::RolloutStatus& rollout);

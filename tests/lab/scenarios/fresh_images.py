@@ -7,6 +7,7 @@ from lab.check import scenario
 from lab.commands import wait_until
 from lab.host import REGISTRY
 from lab.operator.machines import MachineWithDisk, Site
+from lab.operator.world import eventually
 from lab.registry import start_registry
 
 
@@ -18,9 +19,12 @@ def write_project(site: Site, name: str, image: str, command: str) -> Path:
     return directory
 
 
-def require_return(site: Site, host: MachineWithDisk, project: Path, *probe: str) -> None:
+def lose_power(host: MachineWithDisk) -> None:
     host.lose_power()
     host.power_on()
+
+
+def await_success(site: Site, project: Path, *probe: str) -> None:
     wait_until(f"{project.name} runs after the power loss",
                lambda: site.run(project, "exec", "app", *probe, check=False).returncode == 0, 120, 2)
 
@@ -36,19 +40,24 @@ def fresh_images(programs: Path) -> str:
 
         started = write_project(site, "started", "redis:7", "redis-server")
         site.up(started)
-        require_return(site, host, started, "redis-cli", "ping")
+        lose_power(host)
+        await_success(site, started, "redis-cli", "ping")
 
         # The image is complete, but the agent is stopped before it can flush it.
         pulled = write_project(site, "pulled", "python:3.11", "python -m http.server")
         host.run("systemd-run", "sh", "-c", "docker events --filter event=pull | "
                  "{ read -r _; systemctl kill --signal=STOP kvagent; touch /run/pulled; }")
-        site.run(pulled, "up", "--detach")
+        site.user.start("up", "env", f"--chdir={pulled}", "kvctl", "up")
         wait_until("the image is pulled", lambda: host.sh("test -e /run/pulled", check=False).returncode == 0, 120)
-        require_return(site, host, pulled, "python", "-c", "import json")
+        site.user.kill("up")
+        lose_power(host)
+        eventually(lambda: site.up(pulled), 60)
+        await_success(site, pulled, "python", "-c", "import json")
 
         # The files that link a new container to its image are not flushed either.
         layer = host.docker("inspect", "--format", "{{.GraphDriver.Data.UpperDir}}", "started-app-1").strip()
         host.run("truncate", "--size=0", Path(layer).with_name("lower"))
         host.run("sync", "-f", "/var/lib/docker")
-        require_return(site, host, started, "redis-cli", "ping")
+        lose_power(host)
+        await_success(site, started, "redis-cli", "ping")
         return ""

@@ -82,7 +82,7 @@ def newest_library_flags() -> list[str]:
 
 def compiler_of(system: str, packages: list[str]) -> list[str]:
     if system == "alone":
-        return ["g++"]
+        return ["ccache", "g++", "-c"]  # A second run checks only what has changed.
     if system == "newest":
         return debian_compiler("trixie", packages) + newest_library_flags()
     return debian_compiler(system, packages)
@@ -93,7 +93,8 @@ def compiles(compiler: list[str], unit: Unit) -> bool:
     # must be free of warnings, so the caller adds -Werror.
     # CMake also leaves exceptions on beside a newer RocksDB.
     flags = [flag for flag in unit.flags if flag not in ("-Werror", "-fno-exceptions")]
-    done = subprocess.run([*compiler, *flags, f"-I{REPOSITORY}", "-fsyntax-only", "-xc++", "-"],
+    source = [str(REPOSITORY / unit.sources[0])] if len(unit.sources) == 1 else ["-xc++", "-"]
+    done = subprocess.run([*compiler, *flags, f"-I{REPOSITORY}", "-fsyntax-only", *source],
                           input="".join(f'#include "{name}"\n' for name in unit.sources),
                           capture_output=True, text=True, check=False)
     print(done.stderr, end="")

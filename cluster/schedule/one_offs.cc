@@ -32,7 +32,9 @@ bool MayPrepareDependencies(const ServiceSlots& service, const SlotTable& table)
   if (spec.depends_on.empty()) return false;
   const Mode mode = RestartOf(spec).mode;
   const bool may_end = mode == Mode::kNo || mode == Mode::kOnFailure;
-  return (may_end && spec.ports.empty() && !spec.healthcheck) || RunsToCompletion(spec) ||
+  const bool is_checked = spec.healthcheck && !spec.healthcheck->disable &&
+                          spec.healthcheck->test != model::StringList{"NONE"};
+  return (may_end && spec.ports.empty() && !is_checked) || RunsToCompletion(spec) ||
          IsAwaitedOneOff(service.service().name, table);
 }
 

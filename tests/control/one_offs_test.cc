@@ -408,6 +408,28 @@ TEST_F(RemovedOneOffTest, AResultOnALiveHostEndsIfTheVolumeOfADependencyIsGivenU
   EXPECT_THAT(Running(), lacks_migration) << "it runs only once";
 }
 
+TEST_F(RemovedOneOffTest, ASeedWithADisabledHealthCheckRunsAgainIfItsDatabaseStartsEmpty) {
+  AddHost();
+  compose::Package package = WithDatabase("db", "node.hostname != h2");
+  package.application.services.erase("web");
+  package.application.services["migrate"] =
+      Migrated("good:1", R"(,"depends_on":{"db":{"condition":"service_healthy"}},)"
+                         R"("healthcheck":{"disable":true},)"
+                         R"("deploy":{"placement":{"constraints":["node.hostname != h3"]}})")
+          .application.services.at("migrate");
+  Value(CordonHost(context_, "h1"));
+  DeployWith(package, 0);
+  Value(UncordonHost(context_, "h1"));
+  WhenIdle(*hosts_[2]).LosePower();
+  RunUntil([this] { return !rules_.truth().IsLive("h3"); });
+  Value(RemoveHost(context_, "h3", Force::kNo));
+  Settle();
+  ASSERT_THAT(Running(), ::testing::Not(::testing::Contains("migrate good:1")));
+  ASSERT_FALSE(Value(RemoveVolumes(context_, {"shop_rows"}, std::nullopt)).in_use.has_value());
+  Settle();
+  EXPECT_THAT(Running(), ::testing::Contains("migrate good:1"));
+}
+
 TEST_F(RemovedOneOffTest, ANewVersionRunsOnceItsAnonymousVolumeIsGivenUp) {
   const auto shop = [](const std::string& image) {
     compose::Package package = Migrated(image);

@@ -9,7 +9,7 @@ keelson_library(keelson_agent
        leader/duty.cc leader/failover_limiter.cc leader/fenced_writer.cc leader/file_collector.cc files/files.cc
        monitors/foreign_ports.cc volumes/former_writer.cc store/heartbeat.cc tasks/hooks.cc host.cc
        network/host_links.cc network/host_network.cc store/host_report.cc network/host_subnet.cc
-       files/image_records.cc files/images.cc store/index_watch.cc local_disk.cc network/local_networks.cc
+       files/image_records.cc files/images.cc files/needed_images.cc store/index_watch.cc local_disk.cc network/local_networks.cc
        tasks/local_state.cc files/log_archive.cc files/log_keeper.cc volumes/move_run.cc volumes/moves.cc
        tasks/names.cc network/net_link.cc network/net_state.cc network/network_planner.cc
        tasks/owner_containers.cc tasks/pre_start.cc tasks/probe.cc tasks/probed_ports.cc store/publisher.cc

@@ -2,7 +2,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/agent/files/images.h"
+#include "cluster/agent/files/needed_images.h"
 #include "cluster/drivers/engine/image_name.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/registry_records.h"

@@ -1,7 +1,7 @@
 #include "cluster/discovery/index_reads.h"
 
 #include "absl/algorithm/container.h"
-#include "cluster/agent/files/images.h"
+#include "cluster/agent/files/needed_images.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/registry_records.h"
 

@@ -61,6 +61,8 @@ Reply FakeImages::Answer(const Request& request, const IsInUse& is_in_use) {
     if (known != id && image.TextOf("Id") == id) names.items.push_back(JsonValue::Text(known));
   }
   if (request.method != "DELETE") {
+    if (damaged_.contains(name))
+      return ErrorReply(500, "readlink /var/lib/docker/overlay2/l: invalid argument");
     JsonValue image = *found;
     image.Set("RepoTags", std::move(names));
     return JsonReply(200, image);
@@ -68,6 +70,7 @@ Reply FakeImages::Answer(const Request& request, const IsInUse& is_in_use) {
   if (names.items.size() < 2 && is_in_use(id)) {
     return ErrorReply(409, "conflict: unable to remove " + name + ": a container uses it");
   }
+  damaged_.erase(name);
   std::erase_if(images_, [&](const auto& one) {
     return one.first == name || (name == id && one.second.TextOf("Id") == id);
   });

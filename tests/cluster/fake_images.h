@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "cluster/drivers/engine/operation.h"
@@ -16,6 +17,9 @@ class FakeImages {
   void Load(const std::string& id);
   // Puts the image `name` with that id into the registry.
   void Publish(const std::string& name, const std::string& id) { registry_[name] = id; }
+  void Withdraw(const std::string& name) { registry_.erase(name); }
+  // Lets the inspection of the image fail, as after a power loss, until it is removed.
+  void Damage(const std::string& name) { damaged_.insert(name); }
 
   bool Has(const std::string& name) const { return ImageOf(name) != nullptr; }
   std::string IdOf(const std::string& image) const;
@@ -32,6 +36,7 @@ class FakeImages {
 
   std::map<std::string, JsonValue> images_;  // by name, or by id if there is no name
   std::map<std::string, std::string> registry_;
+  std::set<std::string> damaged_;
   std::string login_;
 };
 

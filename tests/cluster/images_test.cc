@@ -1,8 +1,10 @@
 // How images come to a host, and go again.
 #include "cluster/agent/files/images.h"
 
+#include <algorithm>
 #include <fstream>
 
+#include "cluster/agent/files/needed_images.h"
 #include "cluster/model/cluster_view.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -38,6 +40,24 @@ class ImagesTest : public ::testing::Test {
             .now = [this] { return now_; }});
   }
 
+  // Fetches the image, but never finishes the flush.
+  void Interrupt(const std::string& name) {
+    flushes_ = false;
+    const auto interrupted = images_->Fetch({.name = name});
+    host_.Advance(absl::Seconds(1));
+    flushes_ = true;
+  }
+
+  void Restart() {
+    host_.Advance(absl::Seconds(1));
+    former_.push_back(std::exchange(images_, Make()));
+  }
+
+  int64_t Removals() const {
+    return std::ranges::count_if(
+        engine_.asked(), [](const std::string& one) { return one.starts_with("DELETE /images/"); });
+  }
+
   // Returns the engine's name of the image, or the error.
   std::string Fetch(const std::string& name, absl::Duration keep = absl::ZeroDuration()) {
     const auto fetched = host_.Finish(images_->Fetch({.name = name, .keep = keep}));
@@ -56,6 +76,7 @@ class ImagesTest : public ::testing::Test {
   bool flushes_ = true;
   const client::Promise<client::Done> never_{host_.loop};
   int64_t now_ = 1'000'000;
+  std::vector<std::unique_ptr<Images>> former_;
   std::unique_ptr<Images> images_ = Make();
 };
 
@@ -76,28 +97,97 @@ TEST_F(ImagesTest, AnImageThatItsRegistryRefusesIsCopiedFromAHostThatHasIt) {
 
 TEST_F(ImagesTest, AnImageThatWasNotOnTheDiskAtAPowerLossIsPulledAgain) {
   engine_.images().Publish(kWebImage, "sha256:a");
-  flushes_ = false;
-  const auto interrupted = images_->Fetch({.name = kWebImage});
-  host_.Advance(absl::Seconds(1));
+  Interrupt(kWebImage);
   ASSERT_TRUE(engine_.images().Has(kWebImage));
-  flushes_ = true;
-  const std::unique_ptr<Images> former = std::exchange(images_, Make());
+  Restart();
   EXPECT_EQ(Fetch(kWebImage), kWebImage);
   EXPECT_THAT(engine_.asked(), ::testing::Contains(HasSubstr("DELETE /images/")));
   EXPECT_TRUE(engine_.images().Has(kWebImage));
+}
+
+TEST_F(ImagesTest, AllInterruptedImagesAreRemovedBeforeOneIsPulledAgain) {
+  constexpr char kOtherImage[] = "shop/other@sha256:34";
+  engine_.images().Publish(kWebImage, "sha256:a");
+  engine_.images().Publish(kOtherImage, "sha256:b");
+  Interrupt(kWebImage);
+  Interrupt(kOtherImage);
+  Restart();
+  EXPECT_EQ(Fetch(kWebImage), kWebImage);
+  EXPECT_TRUE(engine_.images().Has(kWebImage));
+  EXPECT_FALSE(engine_.images().Has(kOtherImage)) << "it may hold a damaged layer of the first";
+  EXPECT_EQ(Fetch(kOtherImage), kOtherImage);
+  EXPECT_EQ(Removals(), 2);
+}
+
+TEST_F(ImagesTest, AnInterruptedCopyThatNothingCanReplaceIsStillSwept) {
+  others_ = {{"h2", "sha256:a"}};
+  Interrupt("sha256:a");
+  others_.clear();
+  Restart();
+  EXPECT_EQ(Fetch("sha256:a"), "sha256:a");
+  Sweep();
+  EXPECT_FALSE(engine_.images().Has("sha256:a"));
+}
+
+TEST_F(ImagesTest, AnInterruptedPullIsRememberedWhileTheRegistryIsAway) {
+  engine_.images().Publish(kWebImage, "sha256:a");
+  Interrupt(kWebImage);
+  engine_.images().Withdraw(kWebImage);
+  Restart();
+  EXPECT_EQ(Fetch(kWebImage), kWebImage);
+  EXPECT_EQ(Removals(), 0);
+  engine_.images().Publish(kWebImage, "sha256:a");
+  Restart();
+  EXPECT_EQ(Fetch(kWebImage), kWebImage);
+  EXPECT_EQ(Removals(), 1);
+}
+
+TEST_F(ImagesTest, AnIncompleteImageIsRememberedAlthoughItsNextPullFails) {
+  engine_.images().Publish(kWebImage, "sha256:a");
+  Interrupt(kWebImage);
+  ASSERT_TRUE(host_.Finish(engine_.Run(engine::RemoveImage(kWebImage))).ok());
+  engine_.images().Withdraw(kWebImage);
+  Restart();
+  EXPECT_THAT(Fetch(kWebImage), HasSubstr("can't get the image"));
+  engine_.images().Publish(kWebImage, "sha256:a");
+  Restart();
+  EXPECT_EQ(Fetch(kWebImage), kWebImage);
+  EXPECT_EQ(Removals(), 2);
+}
+
+TEST_F(ImagesTest, AnOperatorsImageStaysUnderTheTagOfAnInterruptedPull) {
+  constexpr char kTag[] = "shop/web:1";
+  engine_.images().Publish(kTag, "sha256:a");
+  Interrupt(kTag);
+  ASSERT_TRUE(host_.Finish(engine_.Run(engine::RemoveImage(kTag))).ok());
+  engine_.images().Withdraw(kTag);
+  Restart();
+  EXPECT_THAT(Fetch(kTag), HasSubstr("can't get the image"));
+  engine_.images().Add(kTag);
+  const std::string own = engine_.images().IdOf(kTag);
+  engine_.images().Publish(kTag, "sha256:a");
+  EXPECT_EQ(Fetch(kTag), kTag);
+  Sweep();
+  EXPECT_EQ(engine_.images().IdOf(kTag), own);
+}
+
+TEST_F(ImagesTest, ADamagedImageGoesWhenNoApplicationNamesIt) {
+  engine_.images().Publish(kWebImage, "sha256:a");
+  Interrupt(kWebImage);
+  engine_.images().Damage(kWebImage);
+  Restart();
+  Sweep();
+  EXPECT_FALSE(engine_.images().Has(kWebImage));
 }
 
 TEST_F(ImagesTest, AnInterruptedCopyIsReplacedOnlyIfAHostStillHasTheImage) {
   for (const bool has_source : {false, true}) {
     const std::string id = has_source ? "sha256:a" : "sha256:b";
     others_ = {{"h2", id}};
-    flushes_ = false;
-    const auto interrupted = images_->Fetch({.name = id});
-    host_.Advance(absl::Seconds(1));
-    flushes_ = true;
+    Interrupt(id);
     copied_ = 0;
     if (!has_source) others_.clear();
-    const std::unique_ptr<Images> former = std::exchange(images_, Make());
+    Restart();
     EXPECT_EQ(Fetch(id), id);
     EXPECT_EQ(copied_, has_source ? 1 : 0);
   }

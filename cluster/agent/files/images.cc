@@ -8,28 +8,6 @@
 
 namespace keelson::agent {
 
-std::optional<std::set<std::string>> NeededImages(const model::ClusterView& view) {
-  if (!view.unreadable().empty()) return std::nullopt;
-  std::set<std::string> names;
-  const auto add = [&names](const model::ServiceSpec& spec) {
-    names.insert(ImageOf(spec));
-    for (const model::MountSpec& mount : spec.mounts) {
-      if (mount.type == model::MountType::kImage)
-        names.insert(mount.image.pinned.value_or(mount.source));
-    }
-  };
-  for (const auto& [id, app] : view.apps()) {
-    for (const auto& [number, release] : app.releases) {
-      for (const auto& [name, spec] : release.application.services) add(*spec);
-    }
-    for (const auto& [name, job] : app.jobs) add(*job.spec);
-  }
-  for (const auto& [id, task] : view.tasks()) {
-    if (task.allocation) add(*task.allocation->spec);
-  }
-  return names;
-}
-
 Images::Images(const Parts& parts, Options options)
     : parts_(parts),
       options_(std::move(options)),
@@ -70,7 +48,9 @@ client::Future<std::optional<std::string>> Images::FindHere(ImageRequest request
   KEELSON_AWAIT_RESULT(named, parts_.link.Run(engine::InspectImage(request.name)));
   if (named.ok()) {
     // An image without a record belongs to the operator.
-    if (records_.contains(request.name)) Record(request, named->id, records_[request.name].owned);
+    if (!records_.contains(request.name)) co_return std::optional(request.name);
+    const bool keeps_mark = interrupted_.contains(request.name) && named->id != request.name;
+    Record(request, keeps_mark ? "" : named->id, records_[request.name].owned);
     co_return std::optional(request.name);
   }
   if (!absl::IsNotFound(named.status())) co_return named.status();
@@ -102,20 +82,59 @@ client::Future<std::set<std::string>> Images::ReplaceableNames(ImageRequest requ
 }
 
 // The engine reuses the layers of an interrupted transfer, and only the removal of a complete image
-// discards them. It refuses that removal if a container uses the image.
-client::Future<std::string> Images::FindOrReplace(ImageRequest request) {
+// discards them. It refuses that removal if a container uses the image. Yields false if the image
+// stays, because it belongs to the operator or nothing could deliver it again.
+client::Future<bool> Images::DiscardLayers(ImageRequest request) {
   KEELSON_AWAIT_RESULT(found, FindOrDownload(request));
-  if (!interrupted_.contains(request.name)) co_return found;
-  if (!found.ok() && !engine::IsDamagedLayer(found.status())) co_return found;
+  if (!found.ok() && !engine::IsDamagedLayer(found.status())) co_return found.status();
+  if (found.ok() && !records_.contains(request.name)) co_return false;
   KEELSON_AWAIT_VALUE(removable, ReplaceableNames(request));
-  if (removable.empty()) co_return found;
   for (const std::string& name : removable) {
     KEELSON_AWAIT_RESULT(removed, parts_.link.Run(engine::RemoveImage(name)));
     if (!removed.ok() && !engine::IsEngineError(removed.status())) co_return removed.status();
+    if (removed.ok()) Forget(request.name);
   }
-  interrupted_.erase(request.name);
-  KEELSON_AWAIT_RESULT(again, FindOrDownload(request));
-  co_return again;
+  co_return !removable.empty();
+}
+
+// Interrupted images may share a layer, which the engine keeps until the last of them is removed.
+// So all are removed before any is fetched again. Requested ones go first, with their logins.
+Background Images::DiscardInterrupted() {
+  std::set<std::string> tried;
+  std::set<std::string> discarded;
+  std::vector<absl::StatusOr<bool>> results;  // of the replacements, which may grow meanwhile
+  const auto is_left = [&](const std::string& name) {
+    return !discarded.empty() && records_.contains(name) && !tried.contains(name);
+  };
+  while (results.size() < replacements_.size() || std::ranges::any_of(interrupted_, is_left)) {
+    const bool is_requested = results.size() < replacements_.size();
+    const ImageRequest request =
+        is_requested ? replacements_[results.size()].request
+                     : ImageRequest{.name = *std::ranges::find_if(interrupted_, is_left)};
+    if (discarded.contains(request.name)) {
+      results.emplace_back(true);
+      continue;
+    }
+    tried.insert(request.name);
+    KEELSON_AWAIT_RESULT(result, DiscardLayers(request));
+    if (result.value_or(false)) discarded.insert(request.name);
+    if (is_requested) results.push_back(std::move(result));
+  }
+  for (const std::string& name : discarded) interrupted_.erase(name);
+  const std::vector<Replacement> waiting = std::exchange(replacements_, {});
+  for (size_t index = 0; index < waiting.size(); ++index)
+    waiting[index].discarded.Set(results[index]);
+}
+
+client::Future<std::string> Images::FindOrReplace(ImageRequest request) {
+  if (interrupted_.contains(request.name)) {
+    replacements_.push_back({request, client::Promise<bool>(parts_.loop)});
+    auto discarded = replacements_.back().discarded.GetFuture();
+    if (replacements_.size() == 1) scope_.Spawn(DiscardInterrupted());
+    KEELSON_AWAIT_OK(std::move(discarded));
+  }
+  KEELSON_AWAIT_RESULT(found, FindOrDownload(request));
+  co_return found;
 }
 
 client::Future<std::string> Images::FindOrDownload(ImageRequest request) {
@@ -134,7 +153,10 @@ client::Future<std::string> Images::FindOrDownload(ImageRequest request) {
   if (absl::IsUnavailable(pulled.status())) co_return pulled.status();
   KEELSON_AWAIT_RESULT(copied, CopyFromPeer(request));
   if (copied.ok()) co_return copied;
-  Forget(request.name);
+  // The operator may now give a tag to an image of their own.
+  const bool has_digest = !engine::ReadImageName(request.name).digest.empty();
+  const bool is_pinned = has_digest || engine::IsImageId(request.name);
+  if (!is_pinned || !interrupted_.contains(request.name)) Forget(request.name);
   co_return absl::UnknownError(absl::StrCat("can't get the image ", request.name, ": ",
                                             pulled.status().message(), "; ",
                                             copied.status().message()));
@@ -216,8 +238,11 @@ client::Future<std::optional<std::string>> Images::RemovalTarget(std::string nam
                                                                  ImageRecord record) {
   std::optional<std::string> target;
   KEELSON_AWAIT_RESULT(named, parts_.link.Run(engine::InspectImage(name)));
-  if (!named.ok() && !absl::IsNotFound(named.status())) co_return named.status();
-  if (named.ok() && !engine::IsImageId(name)) {
+  if (engine::IsDamagedLayer(named.status())) {
+    if (record.owned) target = name;
+  } else if (!named.ok() && !absl::IsNotFound(named.status())) {
+    co_return named.status();
+  } else if (named.ok() && !engine::IsImageId(name)) {
     // If the name now means another image, the operator has tagged that one.
     if (record.owned && (record.id.empty() || record.id == named->id)) target = name;
   } else if (record.owned && !record.id.empty()) {

@@ -23,7 +23,6 @@
 #include "cluster/agent/saved_file.h"
 #include "cluster/drivers/engine/image_api.h"
 #include "cluster/drivers/engine/link.h"
-#include "cluster/model/cluster_view.h"
 
 namespace keelson::agent {
 
@@ -85,9 +84,15 @@ class Images {
 
  private:
   using Transfer = std::pair<std::string, std::string>;  // the name and the login
+  struct Replacement {
+    ImageRequest request;
+    client::Promise<bool> discarded;
+  };
 
   Background RunTransfer(ImageRequest request);
   client::Future<std::set<std::string>> ReplaceableNames(ImageRequest request);
+  client::Future<bool> DiscardLayers(ImageRequest request);
+  Background DiscardInterrupted();
   client::Future<std::string> FindOrReplace(ImageRequest request);
   client::Future<std::string> FindOrDownload(ImageRequest request);
   client::Future<std::optional<std::string>> FindHere(ImageRequest request);
@@ -102,13 +107,10 @@ class Images {
   const Options options_;
   ImageRecords records_;
   std::set<std::string> interrupted_;  // the images whose transfer the last agent has not finished
+  std::vector<Replacement> replacements_;  // DiscardInterrupted runs while there are any
   std::map<Transfer, std::vector<client::Promise<std::string>>> waiting_;
   SavedFile file_;
   Scope scope_;
 };
-
-// Returns the images of all stored releases, jobs and allocations. Returns nothing if a record is
-// unreadable, because that record may need any image.
-std::optional<std::set<std::string>> NeededImages(const model::ClusterView& view);
 
 }  // namespace keelson::agent

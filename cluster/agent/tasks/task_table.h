@@ -81,10 +81,9 @@ class TaskTable {
   const HostSubnet& subnet() const;
   std::set<std::string> UsedAddresses() const;
 
-  // Inspects one container, or all of Keelson's. Fails only if the engine gives no response or, for
-  // RefreshAll, no list.
-  // RefreshAll removes the stopped containers that a power loss has damaged.
   enum class IfDamaged { kIgnore, kRemove };
+  // Inspects one container, or all of Keelson's. Fails only if the engine gives no response or, for
+  // RefreshAll, no list. RefreshAll removes the stopped containers that a power loss has damaged.
   client::Future<Done> Refresh(std::string container, IfDamaged if_damaged = IfDamaged::kIgnore);
   client::Future<Done> RefreshAll();
 

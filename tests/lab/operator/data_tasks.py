@@ -37,7 +37,11 @@ def cancel_a_move(turn: Turn) -> Iterator[Request]:
     world, volume = turn.world, turn.application.volume
     yield Request(f"volume move {volume} {turn.any_host(but=host_of_data(turn))} --detach --keep-old", may_fail=True)
     time.sleep(turn.random.uniform(0, 5))
-    yield Request(f"volume cancel {volume}", may_fail=True)
+    for _ in range(20):  # The move continues after an interrupted `cancel`, and would stop the database after `up`.
+        yield Request(f"volume cancel {volume}", may_fail=True)
+        if not any(volume in one["volumes"] and one["state"] in ("copying", "stopping")
+                   for one in world.json("volume", "moves")["moves"]):
+            break
     yield up(turn)
     for host in [one["host"] for one in world.json("volume", "ls")["volumes"]
                  if one["volume"] == volume and one["state"] == "outdated"]:

@@ -43,11 +43,19 @@ class Typist:
                 or line.startswith(("run ", "exec ", "lock ")), f"CRASH or hang of {report(line, done)}")
         return done
 
-    def _request(self, request: Request, mistake: str, seconds: float) -> None:
-        began = time.monotonic()
-        done = self.type(request.line, request.stdin, seconds if mistake == "ctrl-c" else None)
+    def _type_as_advised(self, request: Request, interrupt_after: float | None = None) -> Done:
+        done = self.type(request.line, request.stdin, interrupt_after)
         if "The certificate is renewed now. Run the command again." in done.stderr:  # After `--distrust-former`.
             done = self.type(request.line, request.stdin)
+        deadline = time.monotonic() + 30  # A scheduled run of the job takes at most 10 s once it has started.
+        while "runs do not overlap" in done.stderr and time.monotonic() < deadline:
+            time.sleep(2)
+            done = self.type(request.line, request.stdin)
+        return done
+
+    def _request(self, request: Request, mistake: str, seconds: float) -> None:
+        began = time.monotonic()
+        done = self._type_as_advised(request, seconds if mistake == "ctrl-c" else None)
         if request.may_fail:
             return
         if request.refused:
@@ -59,7 +67,7 @@ class Typist:
         self._verify(request, done, began)
         if mistake == "twice":
             began = time.monotonic()
-            done = self.type(request.line, request.stdin)
+            done = self._type_as_advised(request)
             if done.returncode != 0 and not request.refused and not was_done_before(done):
                 require(self._world.disturbance.has_disturbed(began), f"a second time fails {report(request.line, done)}")
                 done = self._repeat(request)

@@ -51,6 +51,9 @@ class World:
         self._add_users()
         self._deploy()
         self.ledgers = Ledgers(self.user, [host.address for host in self.hosts])
+        self.ledgers.await_writes(60)  # A drill checks that the backup has a ledger.
+        self.site.kvctl("cluster", "backup")
+        self.sync_disks()
 
     def _start_surroundings(self) -> None:
         start_registry(self.user)
@@ -98,8 +101,6 @@ class World:
         for application in self.applications:
             say(f"kvctl up, in {application.name}")
             self.site.up(application.directory)
-        self.site.kvctl("cluster", "backup")
-        self.sync_disks()
 
     def sync_disks(self) -> None:
         """The lab's dpkg syncs nothing."""

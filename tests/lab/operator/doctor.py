@@ -71,7 +71,9 @@ class Doctor:
             time.sleep(2)
 
     def heal_machines(self) -> None:
-        self.heal(lambda one: one["kind"] in OF_MACHINES)
+        """Also ends the pause after a certificate's failed orders, which can outlast the certificates of this run."""
+        self.heal(lambda one: one["kind"] in OF_MACHINES
+                  or (one["kind"] == "certificate" and "next attempt" in one.get("evidence", "")))
 
     def _follow(self, problem: Problem) -> None:
         say(f"{clock(time.time_ns())}   doctor: {describe([problem])}")

@@ -25,8 +25,10 @@ class Typist:
         self._world = turn.world
         self._profile = profile
         self._careless = careless
+        self._task_began = time.monotonic()
 
     def perform(self, task: Task) -> None:
+        self._task_began = time.monotonic()
         for request in task.steps(self._turn):
             mistake = self._turn.random.choice(["ctrl-c", "twice", ""]) if self._careless else ""
             self._request(request, mistake, self._turn.random.choice([0.1, 0.3, 1, 2, 4]))
@@ -61,17 +63,20 @@ class Typist:
         if request.refused:
             require(done.returncode != 0, f"FALSE SUCCESS of {report(request.line, done)}")
         elif done.returncode != 0:
-            require(mistake == "ctrl-c" or self._world.disturbance.has_disturbed(began),
-                    f"a healthy cluster fails {report(request.line, done)}")
+            require(mistake == "ctrl-c" or self._has_met_a_fault(), f"a healthy cluster fails {report(request.line, done)}")
             done = self._repeat(request)
         self._verify(request, done, began)
         if mistake == "twice":
             began = time.monotonic()
             done = self._type_as_advised(request)
             if done.returncode != 0 and not request.refused and not was_done_before(done):
-                require(self._world.disturbance.has_disturbed(began), f"a second time fails {report(request.line, done)}")
+                require(self._has_met_a_fault(), f"a second time fails {report(request.line, done)}")
                 done = self._repeat(request)
             self._verify(request, done, began)
+
+    def _has_met_a_fault(self) -> bool:
+        """The services may need longer than the machines, so a fault also affects the later commands of a task."""
+        return self._world.disturbance.has_disturbed(self._task_began)
 
     def _repeat(self, request: Request) -> Done:
         """The manual says of every command that it can be run again."""
@@ -90,7 +95,7 @@ class Typist:
             request.holds()
         except Failure as failure:
             # A fault may undo what a command has achieved, but a fault that it has found cannot.
-            is_excused = disturbance.has_disturbed(began) and not (
+            is_excused = self._has_met_a_fault() and not (
                 request.line in READY_CLAIMS and done.returncode == 0 and disturbance.is_steady_since(began))
             require(is_excused, f"FALSE SUCCESS: {failure}\nafter {report(request.line, done)}")
             disturbance.await_calm()

@@ -14,8 +14,9 @@ NOT_FOUND = 3
 SIGNALLED = 128
 INTERRUPTED = (130, 143)
 # The messages of a command whose work an earlier attempt has done.
-DONE_BEFORE = re.compile("already|exists|not found|does not exist|no such|not granted|is not |has no |no application|"
-                         "has a quorum, so nothing was changed|has been compacted", re.I)
+DONE_BEFORE = re.compile("already|exists|not found|does not exist|no such|not granted|is not (?!a live)|has no (?!space)|"
+                         "no application|has a quorum, so nothing was changed|has been compacted", re.I)
+ALWAYS_REPEATABLE = ("volume backup", "volume drill", "cluster backup", "backup-target test", "pull", "jobs run")
 READY_CLAIMS = ("up", "start")
 
 
@@ -69,7 +70,7 @@ class Typist:
         if mistake == "twice":
             began = time.monotonic()
             done = self._type_as_advised(request)
-            if done.returncode != 0 and not request.refused and not was_done_before(done):
+            if done.returncode != 0 and not request.refused and not was_done_before(request, done):
                 require(self._has_met_a_fault(), f"a second time fails {report(request.line, done)}")
                 done = self._repeat(request)
             self._verify(request, done, began)
@@ -83,7 +84,7 @@ class Typist:
         self._world.disturbance.await_calm()
         deadline = time.monotonic() + RECOVERY
         while (done := self.type(request.line, request.stdin)).returncode != 0:
-            if was_done_before(done) and holds(request):
+            if was_done_before(request, done) and holds(request):
                 break
             require(time.monotonic() < deadline, f"no repetition helps {report(request.line, done)}")
             time.sleep(10)
@@ -105,7 +106,9 @@ class Typist:
                 raise Failure(f"after the fault: {late}\nafter {report(request.line, done)}") from None
 
 
-def was_done_before(done: Done) -> bool:
+def was_done_before(request: Request, done: Done) -> bool:
+    if request.line.startswith(ALWAYS_REPEATABLE):
+        return False
     return done.returncode == NOT_FOUND or bool(DONE_BEFORE.search(done.stderr))
 
 

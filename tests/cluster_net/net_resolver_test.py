@@ -16,7 +16,7 @@ import dns.rrset
 
 from net_faults_test import WithHosts, connects, enter, main, sh
 from net_harness import Host, wait_until
-from net_hosts_test import CONTAINERS, MTU, PREFIX, batch, inside, state
+from net_hosts_test import CONTAINERS, MTU, PREFIX, batch, inside, run, state
 
 TAKE_OVER = b'{"take_over":true}\n'
 GATEWAY = "10.210.1.1"
@@ -93,6 +93,16 @@ class ResolverTest(WithHosts):
         for by in (dns.query.udp, dns.query.tcp):
             self.assertEqual(ask("web1", ENGINE, "web1", by), WEB1)
             self.assertEqual(ask("blog1", ENGINE, "web1", by), "SERVFAIL")
+
+    def test_a_device_that_a_crashed_engine_has_left_does_not_keep_the_address_of_a_new_container(self) -> None:
+        run("ip", "netns", "add", PREFIX + "ended")
+        self.addCleanup(run, "ip", "netns", "del", PREFIX + "ended")
+        batch("h1", f"link add ended type veth peer name eth0 netns {PREFIX}ended\nlink set ended master keelson0 up\n")
+        batch("ended", f"address add {WEB1}/24 dev eth0\nlink set eth0 up\n")
+        self.start_container("web1")
+        wait_until("the device is deleted", lambda: " ended@" not in sh("h1", "ip link"), seconds=10)
+        self.await_redirect("web1")
+        self.assertIn(" web2@", sh("h1", "ip link"), "a namespace without a process may have an address of its own")
 
     def test_a_redirect_that_fails_is_a_problem_until_it_succeeds(self) -> None:
         running = self.enterContext(contextlib.ExitStack())

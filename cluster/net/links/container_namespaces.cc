@@ -5,6 +5,7 @@
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sched.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 // The kernel's headers must follow those of the C library.
 #include <linux/net_namespace.h>
@@ -82,6 +83,41 @@ std::optional<Ipv4> OwnAddressIn(const Subnet& subnet) {
   return found;
 }
 
+// Returns the addresses of the namespace with this id, or none before Linux 4.20.
+std::set<Ipv4> AddressesOf(int32_t id) {
+  std::set<Ipv4> addresses;
+  const auto netlink = OpenNetlink(NETLINK_ROUTE, 0);
+  const int on = 1;  // Without strict checks, the kernel ignores the id.
+  if (!netlink.ok() ||
+      ::setsockopt(netlink->get(), SOL_NETLINK, NETLINK_GET_STRICT_CHK, &on, sizeof on) != 0)
+    return addresses;
+  ifaddrmsg all{};
+  all.ifa_family = AF_INET;
+  const std::string request =
+      std::string(BytesOf(all)) + MakeAttribute(IFA_TARGET_NETNSID, BytesOf(id));
+  AskNetlink(netlink->get(), RTM_GETADDR, NLM_F_DUMP, request, [&](const NetlinkMessage& message) {
+    const auto address = message.Number(sizeof all, IFA_LOCAL);
+    if (address) addresses.insert(Ipv4{ntohl(static_cast<uint32_t>(*address))});
+  });
+  return addresses;
+}
+
+// After a crash, Docker leaves the devices of its containers to the kernel, which keeps them for
+// as long as their connections are closing. Such a device takes the packets of the next container
+// with its address. `orphans` are the ports whose namespace has no process.
+void RemoveRivals(int netlink, const std::map<int32_t, int>& orphans,
+                  const ContainerNamespaces& namespaces) {
+  for (const auto& [id, port] : orphans) {
+    for (const Ipv4 address : AddressesOf(id)) {
+      const auto successor = namespaces.find(address);
+      if (successor == namespaces.end() || successor->second.port < port) continue;
+      ifinfomsg link{};
+      link.ifi_index = port;
+      AskNetlink(netlink, RTM_DELLINK, NLM_F_ACK, BytesOf(link), [](const NetlinkMessage&) {});
+    }
+  }
+}
+
 }  // namespace
 
 bool NetworkNamespace::Exists() const { return NamespaceInodeOf(process) == inode; }
@@ -134,6 +170,7 @@ absl::Status UpdateContainerNamespaces(const std::string& bridge, const Subnet& 
     if (address) namespaces[*address] = space;
     missing.erase(port);
   }
+  if (!error) RemoveRivals(netlink->get(), missing, namespaces);
   return status;
 }
 

@@ -29,7 +29,7 @@ using ContainerNamespaces = std::map<Ipv4, NetworkNamespace>;
 
 // Sets `namespaces` to those that are connected to `bridge`, by their address in `subnet`. Reads
 // /proc only if one of them is new. Continues after a namespace that the kernel refuses to open,
-// and returns that error.
+// and returns that error. Deletes the device of an ended container whose address is in use again.
 absl::Status UpdateContainerNamespaces(const std::string& bridge, const Subnet& subnet,
                                        ContainerNamespaces& namespaces);
 

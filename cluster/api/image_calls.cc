@@ -9,6 +9,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "base/try.h"
 #include "cluster/api/layer_archive.h"
@@ -127,27 +128,33 @@ absl::Status PullImage(const ImageHandler& images, const v1::PullImageRequest& r
                        grpc::ServerWriterInterface<v1::PullProgress>& writer) {
   constexpr absl::Duration kReportInterval = absl::Milliseconds(200);
   KEELSON_TRY(CheckName(request.name()));
-  struct Bytes {
+  struct Pull {
     std::atomic<int64_t> done = 0;
     std::atomic<int64_t> total = 0;
+    absl::StatusOr<std::string> name;
+    absl::Notification ended;  // Future::Get would not tell its own timeout from that of the pull.
   };
   // The pull continues if the caller disconnects.
-  const auto bytes = std::make_shared<Bytes>();
-  auto pull = images.fetch(request.name(),
+  const auto pull = std::make_shared<Pull>();
+  auto name = images.fetch(request.name(),
                            {.platform = request.platform(), .login = request.registry_auth()},
-                           [bytes](int64_t done, int64_t total) {
-                             bytes->done = done;
-                             bytes->total = total;
+                           [pull](int64_t done, int64_t total) {
+                             pull->done = done;
+                             pull->total = total;
                            });
+  std::move(name).Then([pull](absl::StatusOr<std::string> result) {
+    pull->name = std::move(result);
+    pull->ended.Notify();
+  });
   while (true) {
-    const auto name = pull.Get(kReportInterval);
+    const bool has_ended = pull->ended.WaitForNotificationWithTimeout(kReportInterval);
+    if (has_ended && !pull->name.ok()) return pull->name.status();
     v1::PullProgress progress;
-    progress.set_done(bytes->done);
-    progress.set_all(bytes->total);
-    if (name.ok()) progress.set_id(*name);
-    if (!name.ok() && !absl::IsDeadlineExceeded(name.status())) return name.status();
+    progress.set_done(pull->done);
+    progress.set_all(pull->total);
+    if (has_ended) progress.set_id(*pull->name);
     const bool delivered = writer.Write(progress);
-    if (name.ok()) return absl::OkStatus();
+    if (has_ended) return absl::OkStatus();
     if (!delivered) return absl::CancelledError("");
   }
 }

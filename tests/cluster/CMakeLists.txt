@@ -39,5 +39,6 @@ keelson_test(containers_test
        finding_data_test.cc
   DEPS keelson_agent keelson_content keelson_client_core keelson_fake_engine keelson_harness)
 if(KEELSON_WITH_GRPC)
-  keelson_test(layer_archive_test SRCS layer_archive_test.cc DEPS keelson_host_api)
+  keelson_test(layer_archive_test SRCS layer_archive_test.cc image_calls_test.cc
+    DEPS keelson_host_api)
 endif()

@@ -69,7 +69,10 @@ void ModelHost::Tick(const std::string& resource) {
   own.silent_ticks = 0;
   own.state.peer_is_primary = peer->state.primary;
   CompleteWrites(resource);
-  if (!own.ticks_left || --*own.ticks_left > 0) return;
+  if (!own.ticks_left) return;
+  if (own.state.connection == Connection::kSyncing)
+    peer->state.disk = peer->image.disk = own.state.peer_disk = DiskState::kInconsistent;
+  if (--*own.ticks_left > 0) return;
   own.ticks_left.reset();
   if (own.state.connection == Connection::kVerifying) {
     own.image.needs_resync = own.image.data != peer->image.data;
@@ -116,10 +119,9 @@ void ModelHost::BeginResync(const std::string& resource) {
   devices_[resource].state.out_of_sync_bytes = target.image.bytes / 2;
   handler(resource, [this, resource, session = target.session](bool agreed) {
     ModelDevice& own = devices_[resource];
-    ModelDevice* const peer = PeerOf(resource);
-    if (own.session != session || peer == nullptr) return;
+    if (own.session != session || own.state.connection != Connection::kSyncing) return;
     if (!agreed) return LoseConnection(resource, Connection::kStandAlone);
-    peer->state.disk = peer->image.disk = own.state.peer_disk = DiskState::kInconsistent;
+    // The resync begins at the next tick that reaches the peer, because TCP outlasts a brief cut.
     own.ticks_left = model_.resync_ticks;
   });
 }

@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/synchronization/notification.h"
 #include "client/keelson/internal/core.h"
 #include "client/keelson/internal/grpc_transport.h"
 #include "client/keelson/internal/timer_thread.h"
@@ -15,6 +16,7 @@
 #include "client/keelson/stm.h"
 #include "tests/client/dns_server.h"
 #include "tests/client/wire_fixture.h"
+#include "tests/harness/ports.h"
 
 namespace keelson::client {
 namespace {
@@ -234,6 +236,48 @@ TEST_F(ClientCallsWireTest, AWatchThatLosesItsPlaceToACompactionBeginsAnew) {
     if (batch->kind == WatchBatch::Kind::kResyncEnd) told.push_back("end");
   }
   EXPECT_EQ(told, (std::vector<std::string>{"begin", "+a", "+b", "end", "+c"}));
+}
+
+// Holds up gRPC's thread until the posted task has ended, and counts the owners that are left.
+class OwnerCounter : public internal::TimerThread,
+                     public std::enable_shared_from_this<OwnerCounter> {
+ public:
+  void Post(std::function<void()> task) override {
+    started_.WaitForNotification();
+    absl::Notification ended;
+    TimerThread::Post(std::move(task));
+    TimerThread::Post([&ended] { ended.Notify(); });
+    ended.WaitForNotification();
+    owners_ = weak_from_this().use_count();
+    counted_.Notify();
+  }
+
+  int64_t Count() {
+    started_.Notify();
+    counted_.WaitForNotification();
+    return owners_;
+  }
+
+ private:
+  absl::Notification started_;
+  absl::Notification counted_;
+  int64_t owners_ = 0;
+};
+
+// As its last owner, gRPC's thread would join the client's thread. That one joins gRPC's thread
+// when it destroys the last channel.
+TEST_F(ClientCallsWireTest, AThreadOfGrpcDoesNotOwnTheClientsThreadAtTheEndOfACall) {
+  const keelson::testing::PortLease closed;
+  const internal::CallStart start{.endpoint = absl::StrCat("127.0.0.1:", closed.port()),
+                                  .method = "/etcdserverpb.KV/Range"};
+  for (const bool is_stream : {false, true}) {
+    const auto scheduler = std::make_shared<OwnerCounter>();
+    const auto transport = internal::MakeGrpcTransport({}, scheduler);
+    const auto ignore = [](const internal::CallEnd&) {};
+    if (is_stream) transport->OpenStream(start, {.on_end = ignore})->Read();
+    if (!is_stream) transport->Unary(start, "", ignore);
+    EXPECT_EQ(scheduler->Count(), 2) << "this test and the transport; stream: " << is_stream;
+  }
 }
 
 // Needs no member: what a call says shows how far it got.

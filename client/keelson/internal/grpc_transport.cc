@@ -182,8 +182,10 @@ class Channels {
 
 // All that one call needs, kept by its completion. It is destroyed on the client's thread: a
 // context holds the channel, and the last channel must not die on a thread of gRPC's, which would
-// then wait for itself.
+// then wait for itself. Nor may that thread own the scheduler: it would wait for the client's
+// thread, which waits for it.
 struct UnaryState {
+  std::shared_ptr<Scheduler> scheduler;
   std::shared_ptr<Channels> channels;
   grpc::ClientContext context;
   std::string endpoint;
@@ -252,9 +254,9 @@ class GrpcStream : public Stream,
   void OnDone(const grpc::Status& status) override {
     CallEnd end = EndOf(context_, status);
     if (end.status.ok()) end.status = absl::UnavailableError("the member ended the stream");
-    // The scheduler by a reference of its own: once posted, this object may be gone.
-    const std::shared_ptr<Scheduler> scheduler = scheduler_;
-    scheduler->Post([self = std::move(self_), status, end = std::move(end)] {
+    // Once posted, this object may be gone. See UnaryState.
+    Scheduler& scheduler = *scheduler_;
+    scheduler.Post([self = std::move(self_), status, end = std::move(end)] {
       self->channels_->Ended(self->endpoint_, status);
       self->events_.on_end(end);
     });
@@ -310,6 +312,7 @@ class GrpcTransport : public Transport {
 
   void Unary(CallStart start, std::string request, std::function<void(CallEnd)> done) override {
     auto state = std::make_shared<UnaryState>();
+    state->scheduler = scheduler_;
     state->channels = channels_;
     state->endpoint = start.endpoint;
     state->method = std::move(start.method);
@@ -325,7 +328,7 @@ class GrpcTransport : public Transport {
     channels_->Get(start.endpoint)
         ->UnaryCall(
             &call.context, call.method, {}, &call.request, &call.response,
-            [scheduler = scheduler_, state = std::move(state)](grpc::Status status) mutable {
+            [scheduler = scheduler_.get(), state = std::move(state)](grpc::Status status) mutable {
               scheduler->Post([state = std::move(state), status = std::move(status)] {
                 state->channels->Ended(state->endpoint, status);
                 CallEnd end = EndOf(state->context, status);

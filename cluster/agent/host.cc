@@ -124,7 +124,8 @@ Containers::Events Host::ContainerEvents() {
       .deliver_content = events_.deliver_content,
       .ensure_overlay_network = [this] { return engine_.EnsureOverlayNetwork(); },
       .render_templates = events_.render_templates,
-      .records = &cache_.view().records()};
+      .records = &cache_.view().records(),
+      .report_damaged_image = events_.report_damaged_image};
   return {.report = [this](const auto& id, const auto& status) { OnStatus(id, status); },
           .drain = events_.drain,
           .start = start,

@@ -57,6 +57,7 @@ class Host {
     Drain drain = {};
     // Yields the name under which the engine has the service's image.
     std::function<client::Future<std::string>(const model::ServiceSpec& spec)> fetch_image = {};
+    decltype(StartSteps::Services::report_damaged_image) report_damaged_image = {};
     decltype(StartSteps::Services::deliver_content) deliver_content = {};
     decltype(StartSteps::Services::render_templates) render_templates = {};
     std::function<int64_t()> now = {};  // milliseconds since 1970

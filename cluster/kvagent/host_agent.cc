@@ -146,6 +146,7 @@ Host::Events HostAgent::HostEvents() {
   };
   return {.drain = [this](const std::string& address) { return peers_.Drain(address); },
           .fetch_image = fetch_image,
+          .report_damaged_image = [this](const auto& spec) { images_.ReportDamage(ImageOf(spec)); },
           .deliver_content = [this](const auto& allocation,
                                     const auto& mount) { return data_.Deliver(allocation, mount); },
           .render_templates =

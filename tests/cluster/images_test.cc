@@ -23,6 +23,17 @@ constexpr char kWebImage[] = "shop/web@sha256:12";
 
 class ImagesTest : public ::testing::Test {
  protected:
+  // A coroutine that still waits at the end would leak.
+  void TearDown() override {
+    for (const auto& flush : unfinished_flushes_) flush.Set(client::Done());
+    host_.Advance(absl::Seconds(1));
+  }
+
+  client::Future<client::Done> Flush() {
+    if (flushes_) return host_.Ready(client::Done());
+    return unfinished_flushes_.emplace_back(host_.loop).GetFuture();
+  }
+
   std::unique_ptr<Images> Make() {
     const auto load_copy = [this](const ImageCopy& copy, const engine::ImageProgress&) {
       ++copied_;
@@ -31,13 +42,12 @@ class ImagesTest : public ::testing::Test {
     };
     return std::make_unique<Images>(
         Images::Parts{host_.loop, engine_, host_.workers, host_.disk},
-        Images::Options{
-            .path = "/data/images.json",
-            .logins = directory_.path(),
-            .find_copies = [this](const std::string&) { return host_.Ready(others_); },
-            .load_copy = load_copy,
-            .flush = [this] { return flushes_ ? host_.Ready(client::Done()) : never_.GetFuture(); },
-            .now = [this] { return now_; }});
+        Images::Options{.path = "/data/images.json",
+                        .logins = directory_.path(),
+                        .find_copies = [this](const std::string&) { return host_.Ready(others_); },
+                        .load_copy = load_copy,
+                        .flush = [this] { return Flush(); },
+                        .now = [this] { return now_; }});
   }
 
   // Fetches the image, but never finishes the flush.
@@ -74,7 +84,7 @@ class ImagesTest : public ::testing::Test {
   std::vector<ImageCopy> others_;
   int copied_ = 0;
   bool flushes_ = true;
-  const client::Promise<client::Done> never_{host_.loop};
+  std::vector<client::Promise<client::Done>> unfinished_flushes_;
   int64_t now_ = 1'000'000;
   std::vector<std::unique_ptr<Images>> former_;
   std::unique_ptr<Images> images_ = Make();
@@ -103,6 +113,45 @@ TEST_F(ImagesTest, AnImageThatWasNotOnTheDiskAtAPowerLossIsPulledAgain) {
   EXPECT_EQ(Fetch(kWebImage), kWebImage);
   EXPECT_THAT(engine_.asked(), ::testing::Contains(HasSubstr("DELETE /images/")));
   EXPECT_TRUE(engine_.images().Has(kWebImage));
+}
+
+TEST_F(ImagesTest, ADamagedImageIsReplacedAlthoughTheEngineRefusesItsFirstRemoval) {
+  engine_.images().Publish(kWebImage, "sha256:a");
+  Interrupt(kWebImage);
+  engine_.images().Damage(kWebImage);
+  Restart();
+  engine_.FailNext(absl::StrCat("DELETE /images/", kWebImage), {409, "{}"});
+  EXPECT_EQ(Fetch(kWebImage), kWebImage);
+  EXPECT_EQ(Removals(), 2);
+}
+
+TEST_F(ImagesTest, AnImageThatStaysDamagedIsNotDownloadedAgainAndAgain) {
+  engine_.images().Publish(kWebImage, "sha256:a");
+  for (int attempt = 0; attempt < 10; ++attempt) {
+    Fetch(kWebImage);
+    images_->ReportDamage(kWebImage);
+  }
+  EXPECT_EQ(Removals(), 3);
+}
+
+TEST_F(ImagesTest, AnImageThatTheEngineCannotInspectIsReplacedAlthoughItWasOnTheDisk) {
+  engine_.images().Publish(kWebImage, "sha256:a");
+  Fetch(kWebImage);
+  engine_.images().Damage(kWebImage);
+  EXPECT_EQ(Fetch(kWebImage), kWebImage);
+  EXPECT_EQ(Removals(), 1);
+}
+
+TEST_F(ImagesTest, AReportOfDamageReplacesAFetchedImageButNotThatOfTheOperator) {
+  engine_.images().Publish(kWebImage, "sha256:a");
+  engine_.images().Add("mine:1");
+  engine_.images().Publish("mine:1", "sha256:b");
+  for (const std::string name : {kWebImage, "mine:1"}) {
+    Fetch(name);
+    images_->ReportDamage(name);
+    EXPECT_EQ(Fetch(name), name);
+    EXPECT_EQ(Removals(), 1);
+  }
 }
 
 TEST_F(ImagesTest, AllInterruptedImagesAreRemovedBeforeOneIsPulledAgain) {

@@ -23,7 +23,7 @@ Images::Images(const Parts& parts, Options options)
   if (records.ok()) {
     records_ = *std::move(records);
     for (const auto& [name, record] : records_) {
-      if (record.owned && record.id.empty()) interrupted_.insert(name);
+      if (record.owned && record.id.empty()) suspects_.insert(name);
     }
   } else if (!absl::IsNotFound(records.status())) {
     options_.log.Warn("can't read the image records; unused images may stay", records.status());
@@ -39,6 +39,10 @@ client::Future<std::string> Images::Fetch(ImageRequest request) {
 
 Background Images::RunTransfer(ImageRequest request) {
   KEELSON_AWAIT_RESULT(result, FindOrReplace(request));
+  if (engine::IsDamagedLayer(result.status()) && ReportDamage(request.name)) {
+    KEELSON_AWAIT_RESULT(replaced, FindOrReplace(request));
+    result = std::move(replaced);
+  }
   const auto waiting = waiting_.extract({request.name, request.pull.login});
   KEELSON_CHECK(!waiting.empty(), "a transfer has at least one request");
   for (const client::Promise<std::string>& promise : waiting.mapped()) promise.Set(result);
@@ -49,7 +53,7 @@ client::Future<std::optional<std::string>> Images::FindHere(ImageRequest request
   if (named.ok()) {
     // An image without a record belongs to the operator.
     if (!records_.contains(request.name)) co_return std::optional(request.name);
-    const bool keeps_mark = interrupted_.contains(request.name) && named->id != request.name;
+    const bool keeps_mark = suspects_.contains(request.name) && named->id != request.name;
     Record(request, keeps_mark ? "" : named->id, records_[request.name].owned);
     co_return std::optional(request.name);
   }
@@ -97,20 +101,20 @@ client::Future<bool> Images::DiscardLayers(ImageRequest request) {
   co_return !removable.empty();
 }
 
-// Interrupted images may share a layer, which the engine keeps until the last of them is removed.
+// Suspect images may share a layer, which the engine keeps until the last of them is removed.
 // So all are removed before any is fetched again. Requested ones go first, with their logins.
-Background Images::DiscardInterrupted() {
+Background Images::DiscardSuspects() {
   std::set<std::string> tried;
   std::set<std::string> discarded;
   std::vector<absl::StatusOr<bool>> results;  // of the replacements, which may grow meanwhile
   const auto is_left = [&](const std::string& name) {
     return !discarded.empty() && records_.contains(name) && !tried.contains(name);
   };
-  while (results.size() < replacements_.size() || std::ranges::any_of(interrupted_, is_left)) {
+  while (results.size() < replacements_.size() || std::ranges::any_of(suspects_, is_left)) {
     const bool is_requested = results.size() < replacements_.size();
     const ImageRequest request =
         is_requested ? replacements_[results.size()].request
-                     : ImageRequest{.name = *std::ranges::find_if(interrupted_, is_left)};
+                     : ImageRequest{.name = *std::ranges::find_if(suspects_, is_left)};
     if (discarded.contains(request.name)) {
       results.emplace_back(true);
       continue;
@@ -120,17 +124,17 @@ Background Images::DiscardInterrupted() {
     if (result.value_or(false)) discarded.insert(request.name);
     if (is_requested) results.push_back(std::move(result));
   }
-  for (const std::string& name : discarded) interrupted_.erase(name);
+  for (const std::string& name : discarded) suspects_.erase(name);
   const std::vector<Replacement> waiting = std::exchange(replacements_, {});
   for (size_t index = 0; index < waiting.size(); ++index)
     waiting[index].discarded.Set(results[index]);
 }
 
 client::Future<std::string> Images::FindOrReplace(ImageRequest request) {
-  if (interrupted_.contains(request.name)) {
+  if (suspects_.contains(request.name)) {
     replacements_.push_back({request, client::Promise<bool>(parts_.loop)});
     auto discarded = replacements_.back().discarded.GetFuture();
-    if (replacements_.size() == 1) scope_.Spawn(DiscardInterrupted());
+    if (replacements_.size() == 1) scope_.Spawn(DiscardSuspects());
     KEELSON_AWAIT_OK(std::move(discarded));
   }
   KEELSON_AWAIT_RESULT(found, FindOrDownload(request));
@@ -156,7 +160,7 @@ client::Future<std::string> Images::FindOrDownload(ImageRequest request) {
   // The operator may now give a tag to an image of their own.
   const bool has_digest = !engine::ReadImageName(request.name).digest.empty();
   const bool is_pinned = has_digest || engine::IsImageId(request.name);
-  if (!is_pinned || !interrupted_.contains(request.name)) Forget(request.name);
+  if (!is_pinned || !suspects_.contains(request.name)) Forget(request.name);
   co_return absl::UnknownError(absl::StrCat("can't get the image ", request.name, ": ",
                                             pulled.status().message(), "; ",
                                             copied.status().message()));
@@ -211,6 +215,18 @@ client::Future<std::string> Images::CopyFromPeer(ImageRequest request) {
 
 void Images::RecordUpload(const std::string& id, bool owned, absl::Duration keep) {
   Record({.name = id, .keep = keep}, id, records_.contains(id) ? records_[id].owned : owned);
+}
+
+bool Images::ReportDamage(const std::string& name) {
+  const auto found = records_.find(name);
+  if (found == records_.end() || !found->second.owned || suspects_.contains(name)) return false;
+  // No replacement helps while another image or a container keeps the damaged layer, and each one
+  // counts against the registry's rate limit.
+  constexpr int kMostReplacements = 3;
+  if (replacements_of_[name] == kMostReplacements) return false;
+  ++replacements_of_[name];
+  suspects_.insert(name);
+  return true;
 }
 
 std::optional<std::string> Images::IdOf(const std::string& name) const {
@@ -270,6 +286,7 @@ client::Future<Done> Images::Remove(std::string name) {
     if (!removed.ok() && !engine::IsEngineError(removed.status())) co_return removed;
   }
   Forget(name);
+  replacements_of_.erase(name);
   co_return Done();
 }
 

@@ -76,6 +76,10 @@ class Images {
   // `owned` is false if the engine had the image before.
   void RecordUpload(const std::string& id, bool owned, absl::Duration keep);
 
+  // Makes the next Fetch replace the image. Returns false if that was planned already, if the image
+  // belongs to the operator, or if several replacements have not helped.
+  bool ReportDamage(const std::string& name);
+
   // Returns the id that is recorded for the name.
   std::optional<std::string> IdOf(const std::string& name) const;
 
@@ -92,7 +96,7 @@ class Images {
   Background RunTransfer(ImageRequest request);
   client::Future<std::set<std::string>> ReplaceableNames(ImageRequest request);
   client::Future<bool> DiscardLayers(ImageRequest request);
-  Background DiscardInterrupted();
+  Background DiscardSuspects();
   client::Future<std::string> FindOrReplace(ImageRequest request);
   client::Future<std::string> FindOrDownload(ImageRequest request);
   client::Future<std::optional<std::string>> FindHere(ImageRequest request);
@@ -106,8 +110,10 @@ class Images {
   const Parts parts_;
   const Options options_;
   ImageRecords records_;
-  std::set<std::string> interrupted_;  // the images whose transfer the last agent has not finished
-  std::vector<Replacement> replacements_;  // DiscardInterrupted runs while there are any
+  // The images that are damaged, or whose transfer was not on the disk when an earlier agent ended.
+  std::set<std::string> suspects_;
+  std::map<std::string, int> replacements_of_;  // by name, those that ReportDamage has caused
+  std::vector<Replacement> replacements_;       // DiscardSuspects runs while there are any
   std::map<Transfer, std::vector<client::Promise<std::string>>> waiting_;
   SavedFile file_;
   Scope scope_;

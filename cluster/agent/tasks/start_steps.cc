@@ -355,9 +355,11 @@ StartSteps::Result StartSteps::CreateContainer(Attempt& attempt) {
   KEELSON_AWAIT_RESULT(inspected, parts_.link.Run(engine::InspectContainer(*created)));
   if (!engine::IsDamagedLayer(inspected.status())) co_return Next::kContinue;
   KEELSON_AWAIT(parts_.link.Run(engine::RemoveContainer(*created, engine::IfRunning::kFail)));
-  co_return absl::FailedPreconditionError(absl::StrCat(
-      "a power loss has damaged the image (", inspected.status().message(), "); run `docker rmi ",
-      attempt.spec.image, "` on the host, so that it is fetched again"));
+  if (services_.report_damaged_image) services_.report_damaged_image(*attempt.allocation.spec);
+  co_return absl::FailedPreconditionError(
+      absl::StrCat("a power loss has damaged the image (", inspected.status().message(),
+                   "); if this error persists, run `docker rmi ", attempt.spec.image,
+                   "` on the host, so that it is fetched again"));
 }
 
 StartSteps::Result StartSteps::OpenGate(Attempt& attempt) {

@@ -54,6 +54,8 @@ class StartSteps {
         render_templates = {};
     // Has the confinements of applications. If it is null, none is confined.
     const model::RecordTables* records = nullptr;
+    // Images::ReportDamage. It may be null.
+    std::function<void(const model::ServiceSpec& spec)> report_damaged_image = {};
   };
 
   StartSteps(const Parts& parts, Services services);

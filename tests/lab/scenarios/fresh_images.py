@@ -60,4 +60,10 @@ def fresh_images(programs: Path) -> str:
         host.run("sync", "-f", "/var/lib/docker")
         lose_power(host)
         await_success(site, started, "redis-cli", "ping")
+
+        # Earlier versions did not flush an image, so its record may not show that it is damaged.
+        lower = host.docker("inspect", "--format", "{{.GraphDriver.Data.LowerDir}}", "pulled-app-1").strip()
+        host.run("truncate", "--size=0", Path(lower.split(":")[-1]).with_name("link"))
+        host.docker("rm", "--force", "pulled-app-1")
+        await_success(site, pulled, "python", "-c", "import json")
         return ""

@@ -65,8 +65,9 @@ class NetworkProcess {
         repair_(loop_, [this](Scope scope) { Repair(scope); }),
         guard_(loop_, options.guard_file, Logger()),
         look_for_end_(loop_, [this] { LookForEnd(); }),
-        namespaces_(commands(), options.interfaces.bridge,
-                    [this](const auto& found) { Post([this, found] { dns_.Use(found); }); }),
+        namespaces_(
+            commands(), options.interfaces.bridge,
+            [this](const auto& found) { Post([this, found] { dns_.Use(found); }); }, Logger()),
         saver_({.write = std::bind_front(SaveStateFile, options.state_file), .log = Logger()}) {}
 
   absl::Status Run();

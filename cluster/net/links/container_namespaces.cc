@@ -106,14 +106,15 @@ std::set<Ipv4> AddressesOf(int32_t id) {
 // as long as their connections are closing. Such a device takes the packets of the next container
 // with its address. `orphans` are the ports whose namespace has no process.
 void RemoveRivals(int netlink, const std::map<int32_t, int>& orphans,
-                  const ContainerNamespaces& namespaces) {
+                  const ContainerNamespaces& namespaces, const std::function<void(Ipv4)>& deleted) {
   for (const auto& [id, port] : orphans) {
     for (const Ipv4 address : AddressesOf(id)) {
       const auto successor = namespaces.find(address);
       if (successor == namespaces.end() || successor->second.port < port) continue;
       ifinfomsg link{};
       link.ifi_index = port;
-      AskNetlink(netlink, RTM_DELLINK, NLM_F_ACK, BytesOf(link), [](const NetlinkMessage&) {});
+      if (AskNetlink(netlink, RTM_DELLINK, NLM_F_ACK, BytesOf(link), [](const NetlinkMessage&) {}))
+        deleted(address);
     }
   }
 }
@@ -137,7 +138,8 @@ bool NetworkNamespace::Enter(const std::function<void()>& work) const {
 }
 
 absl::Status UpdateContainerNamespaces(const std::string& bridge, const Subnet& subnet,
-                                       ContainerNamespaces& namespaces) {
+                                       ContainerNamespaces& namespaces,
+                                       const std::function<void(Ipv4)>& deleted) {
   const auto netlink = OpenNetlink(NETLINK_ROUTE, 0);
   if (!netlink.ok()) return netlink.status();
   std::map<int32_t, int> missing = PortsOf(netlink->get(), bridge);
@@ -170,7 +172,7 @@ absl::Status UpdateContainerNamespaces(const std::string& bridge, const Subnet& 
     if (address) namespaces[*address] = space;
     missing.erase(port);
   }
-  if (!error) RemoveRivals(netlink->get(), missing, namespaces);
+  if (!error && deleted) RemoveRivals(netlink->get(), missing, namespaces, deleted);
   return status;
 }
 

@@ -29,8 +29,10 @@ using ContainerNamespaces = std::map<Ipv4, NetworkNamespace>;
 
 // Sets `namespaces` to those that are connected to `bridge`, by their address in `subnet`. Reads
 // /proc only if one of them is new. Continues after a namespace that the kernel refuses to open,
-// and returns that error. Deletes the device of an ended container whose address is in use again.
+// and returns that error. If `deleted` is set, deletes the device of each ended container whose
+// address is in use again, and reports that address.
 absl::Status UpdateContainerNamespaces(const std::string& bridge, const Subnet& subnet,
-                                       ContainerNamespaces& namespaces);
+                                       ContainerNamespaces& namespaces,
+                                       const std::function<void(Ipv4)>& deleted = nullptr);
 
 }  // namespace keelson::net

@@ -5,8 +5,11 @@
 
 namespace keelson::net {
 
-NamespaceWatch::NamespaceWatch(Commands& commands, std::string bridge, Found found)
-    : bridge_(std::move(bridge)), found_(std::move(found)), redirect_(commands) {}
+NamespaceWatch::NamespaceWatch(Commands& commands, std::string bridge, Found found, Log log)
+    : bridge_(std::move(bridge)),
+      found_(std::move(found)),
+      log_(std::move(log)),
+      redirect_(commands) {}
 
 void NamespaceWatch::Use(std::shared_ptr<const DnsNames> names) {
   {
@@ -46,7 +49,11 @@ void NamespaceWatch::RunResync() {
   const std::shared_ptr<const DnsNames> names = names_;
   lock.unlock();
   if (names == nullptr) return;
-  absl::Status status = UpdateContainerNamespaces(bridge_, names->state().subnet, namespaces_);
+  const auto deleted = [this](Ipv4 address) {
+    log_("deleted the device of an ended container that still had the address " + address.Text());
+  };
+  absl::Status status =
+      UpdateContainerNamespaces(bridge_, names->state().subnet, namespaces_, deleted);
   found_(namespaces_);
   redirect_.set_expects_successor(expects_successor_);
   status.Update(redirect_.Reconcile(names->state(), namespaces_));

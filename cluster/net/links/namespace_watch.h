@@ -18,9 +18,10 @@ namespace keelson::net {
 class NamespaceWatch {
  public:
   using Found = std::function<void(const ContainerNamespaces& namespaces)>;
+  using Log = std::function<void(const std::string& line)>;
 
-  // `commands` outlives it. `found` runs on that thread.
-  NamespaceWatch(Commands& commands, std::string bridge, Found found);
+  // `commands` outlives it. `found` and `log` run on that thread.
+  NamespaceWatch(Commands& commands, std::string bridge, Found found, Log log);
 
   void Use(std::shared_ptr<const DnsNames> names);
   // Call it when a container may have started or ended.
@@ -36,6 +37,7 @@ class NamespaceWatch {
 
   const std::string bridge_;
   const Found found_;
+  const Log log_;
   std::mutex mutex_;  // guards the next two
   std::shared_ptr<const DnsNames> names_;
   std::optional<std::string> problem_;

@@ -131,6 +131,12 @@ inline int64_t ReplicasOf(const ServiceSpec& spec) { return spec.deploy.replicas
 // The engine's restart policy: `restart`, or else `deploy.restart_policy`.
 Restart RestartOf(const ServiceSpec& spec);
 
+// Whether the service has a `healthcheck` that neither `disable` nor the test NONE turns off.
+inline bool HasHealthcheck(const ServiceSpec& spec) {
+  const std::optional<HealthcheckSpec>& check = spec.healthcheck;
+  return check && !check->disable && check->test != StringList{"NONE"};
+}
+
 // Whether `deploy.restart_policy` asks for more than the engine can do, so that the agent restarts
 // the container.
 bool HasTimedRestarts(const ServiceSpec& spec);

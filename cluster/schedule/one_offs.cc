@@ -32,9 +32,7 @@ bool MayPrepareDependencies(const ServiceSlots& service, const SlotTable& table)
   if (spec.depends_on.empty()) return false;
   const Mode mode = RestartOf(spec).mode;
   const bool may_end = mode == Mode::kNo || mode == Mode::kOnFailure;
-  const bool is_checked = spec.healthcheck && !spec.healthcheck->disable &&
-                          spec.healthcheck->test != model::StringList{"NONE"};
-  return (may_end && spec.ports.empty() && !is_checked) || RunsToCompletion(spec) ||
+  return (may_end && spec.ports.empty() && !HasHealthcheck(spec)) || RunsToCompletion(spec) ||
          IsAwaitedOneOff(service.service().name, table);
 }
 

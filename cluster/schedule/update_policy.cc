@@ -39,8 +39,9 @@ bool WritesLastingData(const model::ServiceSpec& spec, const model::VolumeSpecs&
 bool IsOverdue(const AppTask& task) {
   // A container that exits repeatedly has the phase kStarting.
   if (!task.failed() || task.status->phase != model::Phase::kRunning) return false;
-  const std::optional<model::HealthcheckSpec>& check = task.allocation->spec->healthcheck;
-  return !check || check->disable || !(check->interval || check->retries || check->start_period);
+  if (!HasHealthcheck(*task.allocation->spec)) return true;
+  const model::HealthcheckSpec& check = *task.allocation->spec->healthcheck;
+  return !(check.interval || check.retries || check.start_period);
 }
 
 const model::UpdateSpec* RollbackConfigOf(const Service& service, const model::AppView& view,

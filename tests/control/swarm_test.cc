@@ -1,4 +1,5 @@
 // Swarm's meaning of a service, and the restarts that agents count.
+#include "absl/strings/match.h"
 #include "cluster/control/apps/jobs.h"
 #include "cluster/control/deploy/plan.h"
 #include "cluster/control/deploy/releases.h"
@@ -111,6 +112,16 @@ TEST_F(SwarmTest, APlanSuggestsTheFlagOnlyForAFileThatNeedsIt) {
   Value(PlanDeployment(context_, {.package = Stack(), .swarm = {.suggest = true}}));
   EXPECT_THAT(Notices(), HasSubstr("web has a template in hostname"));
   EXPECT_THAT(Notices(), HasSubstr("--swarm"));
+}
+
+TEST_F(SwarmTest, TheTestNoneIsNoHealthCheckThatARestartPolicyCouldIgnore) {
+  for (const std::string kind : {"NONE", "CMD"}) {
+    const std::string web = R"("web":{"image":"good:1","deploy":{"restart_policy":{"condition":)"
+                            R"("any"}},"healthcheck":{"test":[")" +
+                            kind + R"("]}})";
+    Value(PlanDeployment(context_, {.package = Shop(web), .swarm = {.suggest = true}}));
+    EXPECT_EQ(absl::StrContains(Notices(), "its health check"), kind == "CMD");
+  }
 }
 
 TEST_F(SwarmTest, AContainerThatExitsGetsASuccessorByDefault) {

@@ -160,7 +160,7 @@ std::optional<std::string> SignOfSwarm(const std::string& name,
   if (spec.restart || IsMeantToEnd(name, application)) return std::nullopt;
   const model::DeploySpec& deploy = spec.deploy;
   if (deploy.restart_policy) {
-    if (!spec.healthcheck || spec.healthcheck->disable) return std::nullopt;
+    if (!HasHealthcheck(spec)) return std::nullopt;
     return "has a `restart_policy`, which does not act on its health check";
   }
   if (!deploy.replicas && !IsGlobal(spec) && deploy.placement == model::PlacementSpec() &&

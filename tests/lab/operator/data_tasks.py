@@ -3,7 +3,7 @@
 import time
 from collections.abc import Iterator
 
-from lab.commands import require
+from lab.commands import Failure, require
 from lab.operator.application_tasks import is_down, serves, up
 from lab.operator.ledgers import Span
 from lab.operator.tasks import Request, Turn, task
@@ -37,11 +37,15 @@ def cancel_a_move(turn: Turn) -> Iterator[Request]:
     world, volume = turn.world, turn.application.volume
     yield Request(f"volume move {volume} {turn.any_host(but=host_of_data(turn))} --detach --keep-old", may_fail=True)
     time.sleep(turn.random.uniform(0, 5))
-    for _ in range(20):  # The move continues after an interrupted `cancel`, and would stop the database after `up`.
+    for attempt in range(20):  # After an interrupted `cancel`, the move would stop the database after `up`.
+        if attempt == 10:
+            world.disturbance.await_calm()
         yield Request(f"volume cancel {volume}", may_fail=True)
         if not any(volume in one["volumes"] and one["state"] in ("copying", "stopping")
                    for one in world.json("volume", "moves")["moves"]):
             break
+    else:
+        raise Failure(f"`volume cancel {volume}` does not end the move")
     yield up(turn)
     for host in [one["host"] for one in world.json("volume", "ls")["volumes"]
                  if one["volume"] == volume and one["state"] == "outdated"]:

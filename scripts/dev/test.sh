@@ -58,7 +58,7 @@ start_seeds() {
 await_seeds() {
   say "waiting for the simulators ($seeds.log)"
   tail --pid="$seeds_job" -f /dev/null
-  [ -f $seeds.passed ] || { cat $seeds.log; return 1; }
+  [ -f $seeds.passed ] || { grep -v '^ *[0-9]*  ' $seeds.log; return 1; }  # Without the counts of events.
   grep ^passed $seeds.log
 }
 
@@ -158,6 +158,9 @@ cmd_sim() {
   esac
 }
 
+# causes_in FILE: the first reports of GoogleTest and the sanitizers, which precede CTest's summary.
+causes_in() { grep -E -m 3 -A 8 ': Failure$|^SUMMARY: |\*\*\*(Timeout|Exception)' "$1" | cut -c -300 || true; }
+
 # part NAME COMMAND...: one part of the whole test. A failed one does not keep the next from running.
 # Its last lines are told once more at the end: logs of hours are often kept by their end alone.
 summary=() endings=() failed=0
@@ -176,7 +179,7 @@ part() {
   set -e
   if [ $status -ne 0 ]; then
     result=FAILED failed=1
-    [ ! -s "$said" ] || endings+=("$(say "how '$name' ended" 2>&1; tail -n 40 "$said")")
+    [ ! -s "$said" ] || endings+=("$(say "how '$name' ended" 2>&1; causes_in "$said"; tail -n 30 "$said")")
   fi
   rm -f "$said"
   summary+=("$(printf '%-28s %5d s  %s' "$name" $((SECONDS - begin)) "$result")")

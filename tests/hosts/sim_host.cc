@@ -150,6 +150,8 @@ struct SimHost::Agent {
     const auto after = [this, &self]<typename Value>(const Value& value) {
       const client::Promise<Value> promise{client::EventLoop(loop)};
       const Duration takes = self.cluster_.dice().Between(milliseconds(1), milliseconds(200));
+      self.engine_busy_until_ =
+          std::max(self.engine_busy_until_, self.cluster_.world().now() + takes);
       loop->After(absl::FromChrono(takes), [promise, value] { promise.Set(value); });
       return promise.GetFuture();
     };

@@ -302,7 +302,10 @@ Future<Done> MirroredVolumes::ReconcileAliases() {
     const std::optional<model::Volume> newer = SupersedingRecord(context_, volume, entry.second);
     if (newer && IsPreparing(Mounted(entry.second)->saved().record.app)) continue;
     sweeping_ = volume;
-    const Content content = Mounted(entry.second)->contents()->at(volume);
+    Content content = Mounted(entry.second)->contents()->at(volume);
+    // A converted volume may lack the label, and a copy that was set aside is listed only by it.
+    content.labels.try_emplace(engine::kProjectLabel,
+                               Mounted(entry.second)->saved().record.app.str());
     KEELSON_AWAIT(Uncover(volume, content.kind));
     KEELSON_AWAIT_RESULT(made, aliases_.Make(volume, entry.second, content));
     // Without an entry, the copy would pass for data that a user has brought here.

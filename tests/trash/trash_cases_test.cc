@@ -1,6 +1,7 @@
 // The trash with expiry, full disks, lost hosts and repeated commands.
 #include "cluster/control/apps/removal.h"
 #include "cluster/control/volumes/mirrors.h"
+#include "cluster/model/inventory.h"
 #include "tests/trash/trash_fixture.h"
 
 namespace keelson::sim {
@@ -119,6 +120,24 @@ TEST_F(TrashTest, ACopyInAMirrorStaysOutdatedAfterAnInterruptedRemoval) {
   Do(sim_.Down({}));
   Do(sim_.admin().trash->Remove({.name = Holder().name()}, kRows, Disposal::kTrash));
   EXPECT_FALSE(StartsWith(later, 2));
+}
+
+TEST_F(TrashTest, ACopyThatWasSetAsideIsListedAlthoughItsVolumeHadNoLabels) {
+  sim_.Host("h1").CreateVolume(kRows);
+  Pass(20);
+  Do(sim_.Up(1));
+  Do(sim_.Up(2));
+  Do(sim_.BackUp());
+  SimHost& former = Holder();
+  CutPowerAt(former, "/keelson-trash/shop_rows");
+  agent::Detach(sim_.Restore(OtherHost()));
+  Pass(60);
+  ASSERT_FALSE(former.has_power());
+  former.Boot();
+  Pass(30);
+  EXPECT_THAT(VolumesIn(sim_.rules.truth()),
+              ::testing::Contains(
+                  ::testing::Field(&model::VolumeCopy::name, HasSubstr("shop_rows-former-"))));
 }
 
 TEST_F(TrashTest, AFailOverMovesAnOutdatedPlainCopyToTheTrash) {

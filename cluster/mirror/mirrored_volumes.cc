@@ -21,15 +21,6 @@ bool IsHopeless(const model::ClusterView& view, const std::string& name, const s
   return record->primary == host && mirror::IsUnfit(FindMirrorReport(view, name, host), *record);
 }
 
-// Whether the host has found the mirror empty, and has closed it. After an interrupted removal, the
-// record of a volume still names such a mirror.
-bool HasRetiredMirror(const model::ClusterView& view, const std::string& name,
-                      const std::string& host) {
-  const model::Mirror* const record = FindMirror(view, name);
-  const model::MirrorReport* const report = FindMirrorReport(view, name, host);
-  return record != nullptr && report != nullptr && report->saved.retired_term == record->term;
-}
-
 // Release 8a4b631 fills such a directory when it creates it. It is converted afterwards.
 bool IsFilledFromStore(const model::Allocation& allocation, const std::string& volume) {
   return absl::c_any_of(allocation.spec->mounts, [&volume](const model::MountSpec& mount) {

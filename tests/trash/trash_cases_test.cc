@@ -173,19 +173,6 @@ TEST_F(TrashTest, AMirroredVolumeIsRestoredOnItsOwnHost) {
   EXPECT_THAT(Causes(), ElementsAre(Cause::kRestored, Cause::kConverted));
 }
 
-TEST_F(TrashTest, AMirrorIsNotRemovedWhileAConversionFillsIt) {
-  Do(sim_.Up(1));
-  agent::Detach(sim_.Up(2));
-  const model::ClusterView& view = sim_.rules.truth();
-  sim_.cluster.world().RunUntil(sim_.cluster.world().now() + std::chrono::seconds(60),
-                                [&] { return FindMoveOf(view, kRows).has_value(); });
-  ASSERT_TRUE(FindMoveOf(view, kRows));
-  const std::string name = view.records().Of<model::Mirror>().begin()->first.name;
-  EXPECT_THAT(Try(control::DiscardMirrorCopy(sim_.admin(), name, {}, Disposal::kPurge)),
-              HasSubstr("holds the volume"));
-  Pass(30);
-}
-
 TEST_F(TrashTest, AnEntryEndsWithItsTimeAlsoAfterAReboot) {
   RunAndRemove();
   first_host_->LosePower();

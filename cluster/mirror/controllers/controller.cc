@@ -163,13 +163,19 @@ std::map<std::string, model::Volume> DecideVolumes(const Situation& situation) {
   return changes;
 }
 
+bool HasRetiredMirror(const model::ClusterView& view, const std::string& name,
+                      const std::string& host) {
+  const model::Mirror* const record = FindMirror(view, name);
+  const model::MirrorReport* const report = FindMirrorReport(view, name, host);
+  return record != nullptr && report != nullptr && report->saved.retired_term == record->term;
+}
+
 std::optional<std::string> OpenMirrorOf(const model::ClusterView& view, const model::AppId& app,
                                         const std::string& host) {
   for (const auto& [key, mirror] : view.records().Of<Mirror>()) {
     if (mirror.app != app || mirror.host_of_volumes() != host || mirror.removed) continue;
-    const model::MirrorReport* const report = FindMirrorReport(view, key.name, host);
-    if (report != nullptr && report->saved.retired_term == mirror.term) continue;
-    if (!IsUnfit(report, mirror)) return key.name;
+    if (HasRetiredMirror(view, key.name, host)) continue;
+    if (!IsUnfit(FindMirrorReport(view, key.name, host), mirror)) return key.name;
   }
   return std::nullopt;
 }

@@ -37,6 +37,11 @@ std::map<std::string, MirrorChange> DecideMirrors(const Situation& situation);
 // The records of mirrored volumes that have to follow their mirror to another host, by name.
 std::map<std::string, model::Volume> DecideVolumes(const Situation& situation);
 
+// Whether the host has found the mirror empty, and has closed it. After an interrupted removal, the
+// record of a volume still names such a mirror.
+bool HasRetiredMirror(const model::ClusterView& view, const std::string& name,
+                      const std::string& host);
+
 // The mirror that takes the new volumes of `app` on `host`. It may not be mounted yet.
 std::optional<std::string> OpenMirrorOf(const model::ClusterView& view, const model::AppId& app,
                                         const std::string& host);

@@ -32,7 +32,7 @@ std::optional<std::string> ObstacleTo(const model::ClusterView& view,
     const auto request = move.parameters.find(kRequestParameter);
     if (move.kind == model::Move::Kind::kConvert && move.phase == model::Move::Phase::kUndone &&
         move.volumes.contains(*conversion.volumes.begin()) && request != move.parameters.end() &&
-        request->second == RequestOf(app))
+        request->second == RequestOf(app) && !move.error.value_or("").ends_with(kClosedMirrorError))
       return move.error;
   }
   return std::nullopt;

@@ -16,6 +16,10 @@ namespace keelson::mirror {
 // The parameter of such a move that names the mirror which the volumes enter or leave.
 inline constexpr char kMirrorParameter[] = "mirror";
 
+// The error of a move into a mirror that its host has closed because it was empty. The leader may
+// hear of that too late. The move has stopped nothing, and is repeated with a new mirror.
+inline constexpr char kClosedMirrorError[] = "the empty mirror has been closed";
+
 struct Conversion {
   model::AppId app = {};
   std::string host = {};

@@ -225,7 +225,7 @@ absl::StatusOr<Replica*> ConversionReceiver::MountedMirrorOf(const agent::MoveWo
 Future<Done> ConversionReceiver::Check(agent::SharedMoveWork work) {
   const std::string mirror = MirrorOfMove(*work);
   const model::Mirror* const record = FindMirror(context_.view(), mirror);
-  const bool is_closed = record == nullptr || record->removed ||
+  const bool is_closed = (record != nullptr && record->removed) ||
                          HasRetiredMirror(context_.view(), mirror, context_.name());
   if (EntersMirror(*work) && is_closed) co_return absl::FailedPreconditionError(kClosedMirrorError);
   for (const auto& entry : work->move.volumes) {

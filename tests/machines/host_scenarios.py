@@ -11,7 +11,7 @@ from machines.scenario import on_cluster
 
 PORTS = {"h1": 8081, "h2": 8082}
 MEMORY_LIMIT = 64 << 20
-# The ports that docs/applications/containers.md lists, and the published ones.
+# The ports that the manual lists, and the published ones.
 OPEN_PORTS = ("8472/udp", "7600/tcp", "23000-23999/tcp", "8081-8082/tcp", "5432/tcp")
 
 

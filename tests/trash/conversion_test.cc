@@ -6,6 +6,7 @@ namespace keelson::sim {
 namespace {
 
 using ::testing::HasSubstr;
+using ::testing::IsEmpty;
 
 TEST_F(TrashTest, AMirrorIsNotRemovedWhileAConversionFillsIt) {
   Do(sim_.Up(1));
@@ -42,6 +43,19 @@ TEST_F(TrashTest, AConversionTakesANewMirrorIfTheHostHasJustClosedTheEmptyOne) {
   Do(std::move(up));
   EXPECT_NE(view.resources().volumes().at(kRows).mirror.value_or(empty), empty);
   EXPECT_TRUE(sim_.data().Contains(kRows, last));
+}
+
+TEST_F(TrashTest, AConversionCreatesNoMirrorWhileItsReleaseIsNotReady) {
+  Do(sim_.Up(1));
+  control::DeployRequest request = sim_.Request("shop");
+  request.package.copies = 2;
+  request.package.application.services["web"] = model::ServiceSpec{.image = "broken:1"};
+  Do(control::Deploy(sim_.context, request));
+  for (int second = 0; second < 60; ++second) {
+    ASSERT_THAT(sim_.rules.truth().records().Of<model::Mirror>(), IsEmpty());
+    Pass(1);
+  }
+  Do(sim_.Up(2));
 }
 
 }  // namespace

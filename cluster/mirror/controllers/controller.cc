@@ -107,7 +107,8 @@ void AddWantedMirror(const Situation& situation, std::map<std::string, MirrorCha
     for (const model::AppId& app : host.wanted) wanted.emplace(app, key.scope);
   }
   for (const Conversion& conversion : PendingConversions(situation.view)) {
-    if (conversion.into_mirror && !conversion.error)
+    // A host closes a mirror that stays empty, so an earlier one would be created again and again.
+    if (conversion.into_mirror && !conversion.error && !conversion.awaits_rollout)
       wanted.emplace(conversion.app, conversion.host);
   }
   for (const auto& [app, host] : wanted) {

@@ -20,6 +20,11 @@ std::string RequestOf(const model::AppView& app) {
                       app.desired->attempt);
 }
 
+bool HasSettled(const model::AppView& app) {
+  return app.status && app.status->step == model::RolloutStatus::Step::kReady &&
+         app.status->release == app.desired->release && app.status->attempt == app.desired->attempt;
+}
+
 std::optional<std::string> ObstacleTo(const model::ClusterView& view,
                                       const Conversion& conversion) {
   const model::AppView& app = view.apps().at(conversion.app);
@@ -61,13 +66,11 @@ Groups VolumesToConvert(const model::ClusterView& view, const model::AppId& app,
 std::optional<std::string> ReadyMirror(const model::ClusterView& view,
                                        const Conversion& conversion) {
   const model::AppView& app = view.apps().at(conversion.app);
-  const bool has_settled = app.status && app.status->step == model::RolloutStatus::Step::kReady &&
-                           app.status->release == app.desired->release &&
-                           app.status->attempt == app.desired->attempt;
   const auto is_moving = [&view](const std::string& name) {
     return FindMoveOf(view, name).has_value();
   };
-  if (conversion.error || !has_settled || absl::c_any_of(conversion.volumes, is_moving))
+  if (conversion.error || conversion.awaits_rollout ||
+      absl::c_any_of(conversion.volumes, is_moving))
     return std::nullopt;
   const std::optional<std::string> name =
       conversion.into_mirror ? OpenMirrorOf(view, conversion.app, conversion.host)
@@ -95,7 +98,7 @@ std::vector<Conversion> PendingConversions(const model::ClusterView& view) {
   for (const auto& [id, app] : view.apps()) {
     if (!app.desired || !app.desired->copies || !app.unreadable.empty()) continue;
     for (const auto& [place, volumes] : VolumesToConvert(view, id, *app.desired->copies)) {
-      Conversion conversion{id, place.first, !place.second, volumes};
+      Conversion conversion{id, place.first, !place.second, volumes, !HasSettled(app)};
       conversion.error = ObstacleTo(view, conversion);
       conversions.push_back(std::move(conversion));
     }

@@ -25,6 +25,7 @@ struct Conversion {
   std::string host = {};
   bool into_mirror = false;
   std::set<std::string> volumes = {};
+  bool awaits_rollout = false;  // It begins only once the application's release is ready.
   // Why it does not proceed. A conversion that has failed waits for the next `kvctl up`.
   std::optional<std::string> error = {};
 };

@@ -11,6 +11,7 @@
 #include "cluster/api/host_client.h"
 #include "cluster/api/layer_store.h"
 #include "cluster/drivers/engine/docker.h"
+#include "cluster/model/cluster_view.h"
 
 namespace keelson::agent {
 

@@ -25,6 +25,13 @@ std::string MirrorOfMove(const agent::MoveWork& work) {
   return found != work.move.parameters.end() ? found->second : std::string();
 }
 
+// Whether the mirror is gone, or is empty and takes no further volume.
+bool IsClosed(const Context& context, const std::string& mirror) {
+  const model::Mirror* const record = FindMirror(context.view(), mirror);
+  return record == nullptr || record->removed ||
+         HasRetiredMirror(context.view(), mirror, context.name());
+}
+
 }  // namespace
 
 // The part of a conversion that blocks. One worker thread uses it at a time.
@@ -223,11 +230,8 @@ absl::StatusOr<Replica*> ConversionReceiver::MountedMirrorOf(const agent::MoveWo
 }
 
 Future<Done> ConversionReceiver::Check(agent::SharedMoveWork work) {
-  const std::string mirror = MirrorOfMove(*work);
-  const model::Mirror* const record = FindMirror(context_.view(), mirror);
-  const bool is_closed = (record != nullptr && record->removed) ||
-                         HasRetiredMirror(context_.view(), mirror, context_.name());
-  if (EntersMirror(*work) && is_closed) co_return absl::FailedPreconditionError(kClosedMirrorError);
+  if (EntersMirror(*work) && IsClosed(context_, MirrorOfMove(*work)))
+    co_return absl::FailedPreconditionError(kClosedMirrorError);
   for (const auto& entry : work->move.volumes) {
     const auto replica = MountedMirrorOf(*work);
     if (!replica.ok()) co_return replica.status();
@@ -273,8 +277,9 @@ Future<Done> ConversionReceiver::Commit(agent::SharedMoveWork work) {
 Future<Done> ConversionReceiver::RemoveFromMirror(agent::SharedMoveWork work,
                                                   agent::Trash::Taker take) {
   for (const auto& entry : work->move.volumes) {
-    const model::Mirror* const record = FindMirror(context_.view(), MirrorOfMove(*work));
-    if (record == nullptr || record->primary != context_.name() || record->removed) break;
+    if (IsClosed(context_, MirrorOfMove(*work)) ||
+        FindMirror(context_.view(), MirrorOfMove(*work))->primary != context_.name())
+      break;
     const std::optional<model::Volume> valid = NewestVolume(context_.view(), entry.first);
     if (valid && valid->mirror == MirrorOfMove(*work)) continue;
     const auto replica = MountedMirrorOf(*work);

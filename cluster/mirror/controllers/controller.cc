@@ -108,7 +108,7 @@ void AddWantedMirror(const Situation& situation, std::map<std::string, MirrorCha
   }
   for (const Conversion& conversion : PendingConversions(situation.view)) {
     // A host closes a mirror that stays empty, so an earlier one would be created again and again.
-    if (conversion.into_mirror && !conversion.error && !conversion.awaits_rollout)
+    if (conversion.into_mirror && !conversion.error && !conversion.must_wait)
       wanted.emplace(conversion.app, conversion.host);
   }
   for (const auto& [app, host] : wanted) {

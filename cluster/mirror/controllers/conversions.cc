@@ -66,12 +66,7 @@ Groups VolumesToConvert(const model::ClusterView& view, const model::AppId& app,
 std::optional<std::string> ReadyMirror(const model::ClusterView& view,
                                        const Conversion& conversion) {
   const model::AppView& app = view.apps().at(conversion.app);
-  const auto is_moving = [&view](const std::string& name) {
-    return FindMoveOf(view, name).has_value();
-  };
-  if (conversion.error || conversion.awaits_rollout ||
-      absl::c_any_of(conversion.volumes, is_moving))
-    return std::nullopt;
+  if (conversion.error || conversion.must_wait) return std::nullopt;
   const std::optional<std::string> name =
       conversion.into_mirror ? OpenMirrorOf(view, conversion.app, conversion.host)
                              : view.resources().volumes().at(*conversion.volumes.begin()).mirror;
@@ -94,11 +89,15 @@ bool GetsSecondCopy(const model::DataMount& mount, const model::VolumeSpecs& vol
 }
 
 std::vector<Conversion> PendingConversions(const model::ClusterView& view) {
+  const auto is_moving = [&view](const std::string& name) {
+    return FindMoveOf(view, name).has_value();
+  };
   std::vector<Conversion> conversions;
   for (const auto& [id, app] : view.apps()) {
     if (!app.desired || !app.desired->copies || !app.unreadable.empty()) continue;
     for (const auto& [place, volumes] : VolumesToConvert(view, id, *app.desired->copies)) {
-      Conversion conversion{id, place.first, !place.second, volumes, !HasSettled(app)};
+      Conversion conversion{id, place.first, !place.second, volumes};
+      conversion.must_wait = !HasSettled(app) || absl::c_any_of(volumes, is_moving);
       conversion.error = ObstacleTo(view, conversion);
       conversions.push_back(std::move(conversion));
     }

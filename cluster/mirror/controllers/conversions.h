@@ -25,7 +25,7 @@ struct Conversion {
   std::string host = {};
   bool into_mirror = false;
   std::set<std::string> volumes = {};
-  bool awaits_rollout = false;  // It begins only once the application's release is ready.
+  bool must_wait = false;  // for the application's release, or for a move of these volumes
   // Why it does not proceed. A conversion that has failed waits for the next `kvctl up`.
   std::optional<std::string> error = {};
 };

@@ -160,5 +160,21 @@ TEST_F(ContainersTest, WhatAContainerUsesIsPartOfItsState) {
   EXPECT_EQ(states_["a"].cpus, 0.5);
 }
 
+TEST_F(ContainersTest, AContainerWhoseStopIsWithdrawnIsReadyOnlyAfterItsNextStart) {
+  model::Allocation web = Web("a", R"({"image":"nginx"})");
+  Want({web});
+  Run(absl::Seconds(2));
+  web.stopped = true;
+  Want({web});
+  web.stopped = false;
+  Want({web});
+  ASSERT_TRUE(draining_);
+  EXPECT_FALSE(states_["a"].ready());
+  Run(absl::Seconds(3));
+  EXPECT_EQ(engine_.Find(kWeb)->starts, 2);
+  Run(agent::kStableAfter);
+  EXPECT_TRUE(states_["a"].ready());
+}
+
 }  // namespace
 }  // namespace keelson

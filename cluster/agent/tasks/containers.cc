@@ -112,11 +112,8 @@ void Containers::SetDesired(const Allocations& desired, Source source, Allocatio
       task.observed.may_have_run =
           allocation.is_job() || (!rebooted_ && MayRunOnlyOnce(*allocation.spec));
     }
-    const bool stopped = allocation.stopped || held_.contains(id);
-    // A stop may have been withdrawn.
-    if (!task.desired || task.desired->stopped != stopped) task.observed.draining = false;
     task.desired = allocation;
-    task.desired->stopped = stopped;
+    task.desired->stopped |= held_.contains(id);
   }
   for (const Id& id : tasks_.Ids()) {
     Task& task = *tasks_.Find(id);
@@ -139,9 +136,7 @@ void Containers::Hold(const Id& id, std::function<void()> overruled) {
 
 void Containers::Release(const Id& id) {
   if (held_.erase(id) == 0) return;
-  Task& task = *tasks_.Find(id);
-  task.desired->stopped = false;
-  task.observed.draining = false;
+  tasks_.Find(id)->desired->stopped = false;
   Reconcile(id);
 }
 
@@ -206,6 +201,9 @@ void Containers::Reconcile(const Id& id) {
     if (task->rebooted) scope_.Spawn(StopIfDataIsGone(*task->desired, *task->observed.container));
   }
   task->observed.held = held_.contains(id);
+  // A stop that has begun goes on even if it is withdrawn.
+  if (task->desired && !task->desired->stopped && task->progress != Task::Progress::kActing)
+    task->observed.draining = false;
   task->observed.shared_network = SharedNetworkOf(*task, tasks_);
   task->observed.interrupted |=
       !task->observed.final_exit_code && ExitedWithoutNetwork(*task, tasks_);
@@ -292,15 +290,12 @@ client::Future<Done> Containers::Interrupt(Id id) {
                    JsonObject().Text("container", id.str()));
   task.observed.interrupted = true;
   KEELSON_AWAIT_RESULT(stopped, StopContainer(parts_.link, tasks_, id, events_.drain, events_.log));
-  task.observed.draining = false;
   co_return stopped;
 }
 
 client::Future<Done> Containers::StopUnhealthy(Id id) {
   events_.log.Info("stopping an unhealthy container", JsonObject().Text("container", id.str()));
-  KEELSON_AWAIT_RESULT(stopped, StopContainer(parts_.link, tasks_, id, events_.drain, events_.log));
-  tasks_.Acting(id).observed.draining = false;
-  co_return stopped;
+  return StopContainer(parts_.link, tasks_, std::move(id), events_.drain, events_.log);
 }
 
 void Containers::RecordFailure(const Id& id, Action action, const absl::Status& error) {

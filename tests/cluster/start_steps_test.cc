@@ -220,5 +220,16 @@ TEST_F(StartStepsTest, NoContainerIsCreatedBeforeItsAllocationIsSaved) {
   EXPECT_EQ(engine_.size(), 1u);
 }
 
+TEST_F(StartStepsTest, ACreationEndsBeforeItsVolumesIfTheAllocationIsGone) {
+  const std::string spec =
+      R"({"image":"nginx","volumes":[{"type":"volume","source":"rows","target":"/a"}]})";
+  plan_.MarkChanged();
+  containers_->SetDesired(ById({Web("a", spec)}), Source::kStore);
+  Want({});
+  Run(absl::Seconds(2));
+  EXPECT_THAT(engine_.volumes(), ::testing::IsEmpty());
+  EXPECT_THAT(states_, ::testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace keelson

@@ -144,6 +144,8 @@ client::Future<Done> StartSteps::Start(const model::AllocationId& id) {
 
 client::Future<Done> StartSteps::Run(std::span<const Step> steps, Attempt attempt) {
   for (const Step step : steps) {
+    // The engine would create a volume again, without its options, that a user has just removed.
+    if (!attempt.container && !parts_.tasks.Acting(attempt.allocation.id).desired) break;
     KEELSON_AWAIT_VALUE(next, (this->*step)(attempt));
     if (next == Next::kSkipTheRest) break;
   }

@@ -19,6 +19,8 @@ class FakeContainers final : public ContainerAgents, public FakeSeam {
   using FakeSeam::FakeSeam;
 
   std::set<std::string> silent;  // hosts
+  std::set<std::string> late;
+  std::map<std::string, int64_t> awaited;  // The revision that each host was asked for.
 
   Future<std::vector<api::ContainerReport>> List(Address host, AppId) override {
     return Reply<std::vector<api::ContainerReport>>(silent.contains(host.name)
@@ -41,6 +43,11 @@ class FakeContainers final : public ContainerAgents, public FakeSeam {
   Future<Done> Signal(Address, std::string, std::string signal) override { return Note(signal); }
   Future<Done> SetPaused(Address, std::string, bool) override { return Note("pause"); }
   Future<Done> RemoveImage(Address, std::string name) override { return Note(name); }
+  Future<bool> AwaitNetwork(Address host, int64_t revision, absl::Duration) override {
+    awaited[host.name] = revision;
+    if (silent.contains(host.name)) return Reply<bool>(absl::UnavailableError("silent"));
+    return Reply<bool>(!late.contains(host.name));
+  }
 
  private:
   Future<Done> Note(const std::string& call) {
@@ -341,6 +348,22 @@ TEST_F(ServicesTest, ARefreshedSnapshotHasNewChangedAndDeletedRecords) {
     EXPECT_EQ(apps.at(0).tasks, replicas);
     EXPECT_EQ(apps.at(0).status, Value(ListApplications(context_)).at(0).status);
   }
+}
+
+TEST_F(ServicesTest, ADeploymentWaitsUntilEveryHostKnowsItsContainers) {
+  Up(Shop(R"("web":{"image":"good:1","networks":{"shop_default":{}}})"));
+  const model::ClusterView& view = rules_.truth();
+  const int64_t ready = view.RevisionOf(TaskStatusKey((*view.TasksOf(shop_).begin())->first));
+  EXPECT_EQ(containers_.awaited, (std::map<std::string, int64_t>{{"h1", ready}, {"h2", ready}}));
+  EXPECT_TRUE(Reported<HostTrouble>().empty());
+}
+
+TEST_F(ServicesTest, ADeploymentNamesTheHostThatDoesNotKnowItsContainersInTime) {
+  containers_.silent = {"h1"};
+  containers_.late = {"h2"};
+  Up(Shop(R"("web":{"image":"good:1","networks":{"shop_default":{}}})"));
+  ASSERT_EQ(Reported<HostTrouble>().size(), 1U);
+  EXPECT_EQ(Reported<HostTrouble>()[0].host, "h2");
 }
 
 }  // namespace

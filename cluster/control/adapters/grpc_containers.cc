@@ -54,4 +54,13 @@ Future<Done> GrpcContainers::RemoveImage(Address host, std::string name) {
                 [=](const ContainerClient& agent) { return DoneIfOk(agent.RemoveImage(name)); });
 }
 
+Future<bool> GrpcContainers::AwaitNetwork(Address host, int64_t revision, absl::Duration timeout) {
+  return OnHost(host, [=, this](const ContainerClient&) -> absl::StatusOr<bool> {
+    const absl::Status applied = agents_.hosts().AwaitNetwork(host, revision, timeout);
+    if (absl::IsDeadlineExceeded(applied) || absl::IsCancelled(applied)) return false;
+    if (!applied.ok()) return applied;
+    return true;
+  });
+}
+
 }  // namespace keelson::control

@@ -22,6 +22,7 @@ class GrpcContainers final : public ContainerAgents {
   Future<Done> Signal(Address host, std::string container, std::string signal) override;
   Future<Done> SetPaused(Address host, std::string container, bool paused) override;
   Future<Done> RemoveImage(Address host, std::string name) override;
+  Future<bool> AwaitNetwork(Address host, int64_t revision, absl::Duration timeout) override;
 
  private:
   // Passes a ContainerClient to `call` on a thread of its own, if the host responds.

@@ -26,6 +26,8 @@ class ContainerAgents {
   virtual Future<Done> SetPaused(Address host, std::string container, bool paused) = 0;
   // AlreadyExists if a container uses the image.
   virtual Future<Done> RemoveImage(Address host, std::string name) = 0;
+  // Whether the host's DNS, ports and proxy follow the store's `revision` within `timeout`.
+  virtual Future<bool> AwaitNetwork(Address host, int64_t revision, absl::Duration timeout) = 0;
 };
 
 }  // namespace keelson::control

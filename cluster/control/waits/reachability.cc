@@ -1,11 +1,15 @@
 #include "cluster/control/waits/reachability.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
+#include "cluster/control/containers/container_agents.h"
 #include "cluster/control/containers/tasks.h"
+#include "cluster/model/endpoint_index.h"
+#include "cluster/model/keys.h"
 
 namespace keelson::control {
 namespace {
@@ -35,6 +39,7 @@ Future<ReachabilityWait::State> ReachabilityWait::Check(const model::ClusterView
   const absl::Duration waited = now - *first_check_;
   const State faulty = waited < kFaultMayPass ? State::kUndecided : State::kUnreachable;
   Ports ports;
+  int64_t revision = 0;  // Of the newest status of a container that other hosts can reach.
   for (const auto* const entry : view.TasksOf(app_)) {
     const model::Task& task = entry->second;
     if (!task.allocation || task.allocation->is_job() || task.allocation->stopped) continue;
@@ -50,14 +55,61 @@ Future<ReachabilityWait::State> ReachabilityWait::Check(const model::ClusterView
       co_return faulty;
     }
     AddPublishedPorts(task, &ports);
+    if (!task.status->address.empty())
+      revision = std::max(revision, view.RevisionOf(TaskStatusKey(entry->first)));
   }
   KEELSON_AWAIT_OK(AskHosts(view, ports));
   if (const std::optional<std::string> closed = FindClosedPort(view, ports)) {
     problem_ = *closed;
     co_return faulty;
   }
-  const bool is_in_doubt = waited < kHostsHaveReported && MayFailToOpen(view, ports);
-  co_return is_in_doubt ? State::kUndecided : State::kReachable;
+  if (waited < kHostsHaveReported && MayFailToOpen(view, ports)) co_return State::kUndecided;
+  KEELSON_AWAIT_OK(AwaitNetworks(view, revision));
+  co_return State::kReachable;
+}
+
+// One host that is overloaded must not fail the deployments of all applications.
+Future<Done> ReachabilityWait::AwaitNetworks(const model::ClusterView& view, int64_t revision) {
+  if (revision == 0 || context_.containers == nullptr || !context_.agents.ok()) co_return Done();
+  // With the index, a host does not follow the revisions of all containers.
+  const client::KeyRange key = client::KeyRange::Key(model::IndexState::kKeys);
+  const client::CallOptions stale{.read = {.stale_ok = true}};
+  KEELSON_AWAIT_RESULT(index, context_.client.kv().GetAsync(key, client::GetOptions(), stale));
+  if (!index.ok() || !index->kvs.empty()) co_return Done();
+  // The services are ready, so the caller's timeout must not expire.
+  model::Millis timeout = 10'000;
+  if (deadline_) timeout = std::min(timeout, (*deadline_ - context_.now()) / 3);
+  const client::EventLoop loop(context_.client);
+  const client::EventLoop::Instant end = loop.Now() + absl::Milliseconds(timeout);
+  std::set<std::string> late;
+  for (const auto& [name, host] : view.hosts()) {
+    if (ServesPorts(host) && !silent_hosts_.contains(name)) late.insert(name);
+  }
+  while (true) {
+    KEELSON_AWAIT_OK(KeepLateHosts(view, revision, &late));
+    if (late.empty() || loop.Now() >= end) break;
+    KEELSON_AWAIT_OK(context_.Sleep(absl::Milliseconds(10)));  // Only this can be cancelled.
+  }
+  const model::HostProblem problem{
+      model::HostProblem::Kind::kDns,
+      "has not applied the change yet, so its name server and its ports may lack the containers"};
+  for (const std::string& name : late) context_.Report(HostTrouble{name, problem});
+  co_return Done();
+}
+
+Future<Done> ReachabilityWait::KeepLateHosts(const model::ClusterView& view, int64_t revision,
+                                             std::set<std::string>* hosts) {
+  constexpr absl::Duration kTimeout = absl::Seconds(1);
+  std::vector<std::pair<std::string, Future<bool>>> calls;
+  for (const std::string& name : *hosts) {
+    const api::HostAddress agent = AgentAddress(name, view.hosts().at(name).info.value());
+    calls.emplace_back(name, context_.containers->AwaitNetwork(agent, revision, kTimeout));
+  }
+  for (auto& call : calls) {
+    KEELSON_AWAIT_RESULT(applied, std::move(call.second));
+    if (applied.value_or(true)) hosts->erase(call.first);
+  }
+  co_return Done();
 }
 
 Future<Done> ReachabilityWait::AskHosts(const model::ClusterView& view, const Ports& ports) {

@@ -177,7 +177,7 @@ class DeploymentWait {
         output_(context, rollout_) {}
 
   Future<RolloutResult> AwaitRollout(OnStep on_step = {}) {
-    ReachabilityWait reachability(context_, rollout_.app);
+    ReachabilityWait reachability(context_, rollout_);
     const auto ended = [&](const model::ClusterView& view) {
       return CheckRollout(view, &reachability);
     };
@@ -197,7 +197,13 @@ class DeploymentWait {
     // A conversion also depends on the other users of a volume.
     const auto* const claims = watch_.view().records().Find<model::Claims>({app.str()});
     if (claims == nullptr || !claims->shares.empty() || !claims->uses.empty()) watch_.Widen();
-    const auto mirrored = [&app](const model::ClusterView& view) {
+    const std::optional<int64_t> copies = rollout_.requested.value_or(desired).copies;
+    const auto mirrored = [&app, copies](const model::ClusterView& view) -> GoalState {
+      const auto found = view.apps().find(app);
+      if (found != view.apps().end() && found->second.desired &&
+          found->second.desired->copies != copies)
+        return Blocked{absl::FailedPreconditionError(
+            "another command has cancelled the conversion, or has changed the number of copies")};
       return status::Mirrored(view, app);
     };
     KEELSON_AWAIT_OK(watch_.WaitFor(mirrored, {std::move(on_step)}));

@@ -227,7 +227,7 @@ Future<Done> WaitForServices(const Context& context, Rollout rollout, ServiceGoa
   TaskReporter reporter(context, rollout.app);
   ServiceNames services;
   for (const auto& [service, goal] : goals) services.insert(service);
-  ReachabilityWait reachability(context, rollout.app, services);
+  ReachabilityWait reachability(context, rollout, services);
   const auto started = [&](const model::ClusterView& view) -> Future<GoalState> {
     if (DesiredRelease(view, rollout.app) == nullptr) co_return NoSuchApplication(rollout.app);
     reporter.Report(view);

@@ -103,13 +103,18 @@ std::optional<Tie> DataPlacement::AddNeeds(const ServicePlan& plan, int64_t slot
   return std::nullopt;
 }
 
-std::optional<std::string> DataPlacement::HostOfData(const ServicePlan& plan) const {
-  if (plan.service.global || plan.service.replicas != 1) return std::nullopt;
-  for (const model::DataMount& mount : DataOfSlot(plan, {{app_, plan.service.name}, 1}, index_)) {
+std::optional<std::string> DataPlacement::HostOfSlot(const ServicePlan& plan, int64_t slot) const {
+  if (plan.service.global) return std::nullopt;
+  const model::SlotId id{{app_, plan.service.name}, slot};
+  for (const model::DataMount& mount : DataOfSlot(plan, id, index_)) {
     const std::optional<model::Volume> volume = index_.Newest(mount.name);
     if (volume && !volume->removed && !mount.ephemeral) return volume->host;
   }
   return std::nullopt;
+}
+
+std::optional<std::string> DataPlacement::HostOfData(const ServicePlan& plan) const {
+  return plan.service.replicas == 1 ? HostOfSlot(plan, 1) : std::nullopt;
 }
 
 std::optional<std::string> DataPlacement::HostOfDataFor(const ServicePlan& plan) const {

@@ -38,6 +38,8 @@ class DataPlacement {
   // The service with the ties that keep all of the slot's data.
   Service Tied(const ServicePlan& plan, int64_t slot) const;
 
+  // The host that has the slot's lasting data.
+  std::optional<std::string> HostOfSlot(const ServicePlan& plan, int64_t slot) const;
   // The host that has data of a single-replica service, and on which `plan` may run. The data of
   // `plan` itself goes first.
   std::optional<std::string> HostOfDataFor(const ServicePlan& plan) const;

@@ -87,8 +87,8 @@ std::string IneligibleBecause(const std::string& host, const HostView& view,
   }
   if (!view.info->engine) return "has no container engine";
   if (!view.unreadable.empty()) return "has a record that cannot be read";
-  if (view.drained()) return "is drained";
-  if (view.settings.availability == model::Availability::kCordoned) return "is cordoned";
+  if (view.settings.availability != model::Availability::kActive && !service.ignores_drain)
+    return view.drained() ? "is drained" : "is cordoned";
   return MismatchOf(host, view, service);
 }
 
@@ -108,7 +108,7 @@ bool SuitsNoHost(const model::ClusterView& cluster, const Service& service) {
 }
 
 std::string EligibilityOf(const Service& service) {
-  std::string text = service.platform;
+  std::string text = absl::StrCat(service.ignores_drain ? "!" : "", service.platform);
   for (const model::StringList& platforms : service.image_platforms) {
     absl::StrAppend(&text, " ", absl::StrJoin(platforms, ","));
   }

@@ -69,6 +69,10 @@ class MoveController {
   std::optional<std::string> ReasonToUndo() const {
     if (move_.cancelled) return "a user cancelled the move";
     if (auto problem = ProblemOfHost(move_.to)) return problem;
+    const model::HostView& target = view_.hosts().at(move_.to);
+    if (move_.kind == model::Move::Kind::kCopy &&
+        target.settings.availability != model::Availability::kActive)
+      return move_.to + (target.drained() ? " was drained meanwhile" : " was cordoned meanwhile");
     if (model::NeedsSource(view_, move_)) {
       if (auto problem = ProblemOfHost(*move_.from)) return problem;
     }
@@ -98,9 +102,6 @@ class MoveController {
   }
 
   void StopIfPrepared(int64_t round) {
-    if (move_.kind == model::Move::Kind::kCopy &&
-        view_.hosts().at(move_.to).settings.availability == model::Availability::kDrained)
-      return Enter(Phase::kUndone, move_.to + " was drained meanwhile");
     if (!ReportOf(move_.to).prepared || model::FindJobOn(view_, move_)) return;
     // The applications may have changed since the request.
     const std::set<std::string> others = AddUsers(view_, &move_);

@@ -122,6 +122,7 @@ Placement::Eligible& Placement::EligibleFor(const Service& service) {
   eligible.service.image_platforms = service.image_platforms;
   eligible.service.constraints = service.constraints;
   eligible.service.tolerated = service.tolerated;
+  eligible.service.ignores_drain = service.ignores_drain;
   eligible.penalties = usage_.table().Open();
   for (size_t host = 0; host < usage_.table().size(); ++host) {
     const std::string why = IneligibleBecause(usage_.NameOf(host), usage_.ViewOf(host), service);

@@ -29,9 +29,12 @@ std::optional<std::string> HostOfNamespaceOwner(const SlotTable& table, const Se
     const auto owner = table.services.find(name);
     if (owner == table.services.end() || owner->second.slots.empty()) continue;
     const std::vector<Slot>& slots = owner->second.slots;
+    std::optional<std::string> leaving;  // Its data may keep the owner on a drained host.
     for (const SlotTask& task : slots[std::min(index, slots.size() - 1)].tasks) {
       if (task.current && task.stays) return task.id->host;
+      if (task.current && task.live && !task.abandoned) leaving = task.id->host;
     }
+    if (leaving) return leaving;
   }
   return std::nullopt;
 }
@@ -117,9 +120,7 @@ void Placer::ChooseSharedHost(const std::vector<AppTask>& tasks,
   });
   if (shared_host_) return;
   placement_.CountQuestion();
-  const Choice choice = data_.ChooseForWhole(avoid, now_, [&](const Service& whole) {
-    return placement_.Choose(app_, whole, avoid, std::nullopt);
-  });
+  const Choice choice = ChooseForWhole(avoid);
   shared_host_ = choice.host;
   if (!choice.host) no_shared_host_ = choice;
   // If every host refuses the application, it stays where it is.
@@ -176,10 +177,46 @@ Placement::Replaced Placer::ReplacedBy(const Service& service, const Slot& slot)
 Placer::Choice Placer::ChooseByData(const ServicePlan& plan, const Slot& slot,
                                     const std::set<std::string>& avoid,
                                     const std::optional<std::string>& required) {
-  return data_.Choose(plan, slot.number, avoid, now_, [&](const Service& service) {
+  Choice choice = data_.Choose(plan, slot.number, avoid, now_, [&](const Service& service) {
     return placement_.Choose(app_, service, avoid, slot.host ? slot.host : required,
                              ReplacedBy(service, slot));
   });
+  const std::optional<std::string> only =
+      choice.host ? std::nullopt : OnlyHostOf(plan, slot, required);
+  if (!only) return choice;
+  Choice there = data_.Choose(plan, slot.number, avoid, now_, [&](Service service) {
+    service.ignores_drain = true;
+    return placement_.Choose(app_, service, avoid, only, ReplacedBy(service, slot));
+  });
+  there.reason = "the only one that it can use, although it takes no new containers";
+  return there.host ? there : choice;
+}
+
+// A move or a fail-over has taken the container of such a slot. It would stay down if a drain or a
+// cordon kept it off the host of its data, or off that of the containers that it needs.
+std::optional<std::string> Placer::OnlyHostOf(const ServicePlan& plan, const Slot& slot,
+                                              const std::optional<std::string>& required) const {
+  const bool is_job = !plan_.services.contains(plan.service.name);
+  if (!has_ended_ || is_job || plan.service.global ||
+      absl::c_any_of(slot.tasks, [](const SlotTask& task) { return task.live; }))
+    return std::nullopt;
+  if (shared_host_ || !plan.service.beside.empty()) return required;
+  const std::optional<std::string> data = data_.HostOfSlot(plan, slot.number);
+  return !required || required == data ? data : std::nullopt;
+}
+
+Placer::Choice Placer::ChooseForWhole(const std::set<std::string>& avoid) const {
+  Choice choice = data_.ChooseForWhole(avoid, now_, [&](const Service& whole) {
+    return placement_.Choose(app_, whole, avoid, std::nullopt);
+  });
+  if (choice.host || !has_ended_) return choice;
+  for (const auto& [name, plan] : plan_.services) {  // See OnlyHostOf.
+    const std::optional<std::string> data = data_.HostOfSlot(plan, 1);
+    if (data && cluster_.IsLive(*data) &&
+        cluster_.hosts().at(*data).settings.availability != model::Availability::kActive)
+      return {{data}};
+  }
+  return choice;
 }
 
 // The home of an application with an Affinity is the host of its data, or else of its first anchor,

@@ -27,6 +27,9 @@ class Placer {
         placement_(placement),
         plan_(plan),
         now_(now),
+        has_ended_(rollout.step != model::RolloutStatus::Step::kRolling &&
+                   rollout.step != model::RolloutStatus::Step::kRollingBack &&
+                   rollout.step != model::RolloutStatus::Step::kStopped),
         data_(app, cluster, placement.volumes(), plan, rollout.new_volumes) {}
 
   // For an application whose containers must be together: chooses their host.
@@ -70,6 +73,9 @@ class Placer {
  private:
   Choice ChooseByData(const ServicePlan& plan, const Slot& slot, const std::set<std::string>& avoid,
                       const std::optional<std::string>& required);
+  Choice ChooseForWhole(const std::set<std::string>& avoid) const;
+  std::optional<std::string> OnlyHostOf(const ServicePlan& plan, const Slot& slot,
+                                        const std::optional<std::string>& required) const;
   Placement::Replaced ReplacedBy(const Service& service, const Slot& slot) const;
   Choice ChooseBesideAnchors(const ServicePlan& plan, const Slot& slot,
                              const std::set<std::string>& avoid);
@@ -88,6 +94,7 @@ class Placer {
   Placement& placement_;
   const ReleasePlan& plan_;
   const model::Millis now_;
+  const bool has_ended_;  // Whether the services should run, and no rollout is under way.
   DataPlacement data_;
   std::optional<std::string> shared_host_;
   std::optional<Choice> no_shared_host_;

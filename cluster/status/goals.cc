@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/mirror/controllers/status.h"
 #include "cluster/model/dns_records.h"
+#include "cluster/model/mirror.h"
 #include "cluster/model/move.h"
 #include "cluster/status/problem.h"
 
@@ -50,15 +51,41 @@ bool IsLeaving(const model::ClusterView& view, const model::AppId& app, const st
   });
 }
 
-// Until the old copies are discarded, a removal or a move of the converted volumes is refused.
-GoalState OldCopiesDiscarded(const model::ClusterView& view, const model::AppId& app) {
+// Whether services that a move has stopped may still start on the host.
+bool AwaitsMovedServices(const model::ClusterView& view, const std::string& host,
+                         model::Millis now) {
+  constexpr model::Millis kPlacedWithin = 10'000;  // After the move has been undone.
+  using Phase = model::Move::Phase;
+  for (const auto& [id, move] : view.records().Of<model::Move>()) {
+    const bool may_return =
+        move.phase == Phase::kStopping ||
+        (move.phase == Phase::kUndone && move.stopped && now < move.since + kPlacedWithin);
+    if (may_return && move.from == host) return true;
+    if (move.to == host && move.has_switched() && !move.is_finished()) return true;
+  }
+  return absl::c_any_of(view.records().Of<model::Mirror>(), [&](const auto& entry) {
+    const model::Mirror& mirror = entry.second;
+    if (mirror.handing_over) return mirror.primary == host || mirror.copy == host;
+    return mirror.primary == host && mirror.move_error && now < mirror.version + kPlacedWithin;
+  });
+}
+
+std::string StepOfConversion(const model::Move& move) {
+  if (move.is_finished()) return "the old copies are going to the trash";
+  if (move.has_switched()) return "the services start on the converted volumes";
+  return absl::StrCat("an earlier conversion is under way, which `kvctl volume cancel ",
+                      move.volumes.begin()->first, "` undoes");
+}
+
+// An earlier request's conversion is about to change the number of copies. Until the old copies are
+// discarded, a removal or a move of the converted volumes is refused.
+GoalState ConversionsEnded(const model::ClusterView& view, const model::AppId& app) {
   for (const auto& [id, move] : view.records().Of<model::Move>()) {
     if (move.kind != model::Move::Kind::kConvert || !move.apps().contains(app) ||
-        !move.has_switched() || move.volumes.empty() ||
+        move.phase == model::Move::Phase::kUndone || move.volumes.empty() ||
         model::FindMoveOf(view, move.volumes.begin()->first) != id.name)
       continue;
-    const std::string step = move.is_finished() ? "the old copies are going to the trash"
-                                                : "the services start on the converted volumes";
+    const std::string step = StepOfConversion(move);
     // A host need not report while it copies a large volume to the trash.
     const bool is_working = move.is_finished() && HasWorkingEngine(view, move.to);
     return UnderWay{
@@ -111,6 +138,12 @@ std::vector<model::ServiceId> RemainingOn(const model::ClusterView& view, const 
 
 GoalState Drained(const model::ClusterView& view, const std::string& host, model::Millis now) {
   const std::vector<model::ServiceId> remaining = RemainingOn(view, host);
+  if (remaining.empty() && AwaitsMovedServices(view, host, now)) {
+    return Blocked{absl::FailedPreconditionError(absl::StrCat(
+                       "a move has stopped services that may still start on ", host,
+                       "; see `kvctl volume moves`, and repeat the drain after its end")),
+                   absl::Minutes(1)};
+  }
   if (remaining.empty()) return EntryAddressesLeft(view, host);
   if (!view.scheduler()) return UnderWay();
   absl::Duration pause;  // The scheduler may wait for so long between two replicas.
@@ -149,7 +182,7 @@ GoalState Mirrored(const model::ClusterView& view, const model::AppId& app) {
       return Blocked{work.error, absl::Seconds(3)};
     work.steps.push_back(warning.text);
   }
-  return work.steps.empty() ? OldCopiesDiscarded(view, app) : work;
+  return work.steps.empty() ? ConversionsEnded(view, app) : work;
 }
 
 }  // namespace keelson::status

@@ -4,6 +4,7 @@
 
 #include "cluster/control/deploy/plan.h"
 #include "cluster/control/hosts/drain.h"
+#include "cluster/control/hosts/hosts.h"
 #include "cluster/control/volumes/mirror_settings.h"
 #include "cluster/control/volumes/mirrors.h"
 #include "cluster/control/waits/rollout_wait.h"
@@ -109,6 +110,26 @@ TEST_F(CopiesTest, AMoveEndsSoonIfAnotherProcessHoldsTheDevice) {
   ASSERT_TRUE(Await(control::MoveMirror(sim_.context, name(), *before.copy)).ok());
   Pass(45);
   EXPECT_THAT(record().move_error.value_or(""), HasSubstr("still uses the volumes"));
+  EXPECT_TRUE(Writes());
+}
+
+TEST_F(CopiesTest, TheServicesReturnToADrainedPrimaryIfTheirMoveFails) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = record();
+  DeviceOn(before.primary).is_held_open = true;
+  ASSERT_TRUE(Await(control::DrainHost(sim_.context, before.primary, control::Force::kNo)).ok());
+  ASSERT_TRUE(Await(control::EvacuateMirrors(sim_.context, before.primary)).ok());
+  Pass(45);
+  ASSERT_TRUE(record().move_error);
+  EXPECT_TRUE(Writes());
+}
+
+TEST_F(CopiesTest, TheServicesFailOverToACordonedHost) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = record();
+  ASSERT_TRUE(Await(control::CordonHost(sim_.context, *before.copy)).ok());
+  sim_.Host(before.primary).LosePower();
+  Pass(45);
   EXPECT_TRUE(Writes());
 }
 

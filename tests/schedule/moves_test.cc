@@ -3,6 +3,7 @@
 
 #include "cluster/schedule/data_balance.h"
 #include "cluster/schedule/move_plan.h"
+#include "cluster/status/goals.h"
 #include "tests/schedule/data_fixture.h"
 
 namespace keelson {
@@ -118,6 +119,76 @@ TEST_F(MovesTest, ADrainOfTheTargetUndoesTheMoveAtOnce) {
   cluster_.Settings("h2", {.availability = model::Availability::kDrained});
   EXPECT_EQ(Advance(), Phase::kUndone);
   EXPECT_EQ(Stored().error, "h2 was drained meanwhile");
+}
+
+TEST_F(MovesTest, ACordonOfTheTargetDuringTheLastPassUndoesTheMove) {
+  Request();
+  ASSERT_EQ(Report("h2", {.prepared = true}), Phase::kStopping);
+  cluster_.Settings("h2", {.availability = model::Availability::kCordoned});
+  EXPECT_EQ(Complete(), Phase::kUndone);
+  EXPECT_EQ(HostOf("db"), "h1");
+}
+
+TEST_F(MovesTest, TheServiceStartsOnATargetThatIsDrainedAfterTheSwitch) {
+  Request();
+  Report("h2", {.prepared = true});
+  Report("h1", {.sealed = round_});
+  ASSERT_EQ(Report("h2", {.prepared = true, .complete = round_}), Phase::kSwitched);
+  cluster_.Settings("h2", {.availability = model::Availability::kDrained});
+  EXPECT_EQ(Complete(), Phase::kDone);
+  EXPECT_EQ(HostOf("db"), "h2");
+}
+
+TEST_F(MovesTest, TheServicesReturnToTheirDrainedHostIfTheLastPassFails) {
+  Request(Service("db", Mount("rows")) + R"(,"car":{"image":"a","network_mode":"service:db",)"
+                                         R"("depends_on":{"db":{"condition":"service_started"}}})");
+  cluster_.Settings("h1", {.availability = model::Availability::kDrained});
+  ASSERT_EQ(Report("h2", {.prepared = true}), Phase::kStopping);
+  EXPECT_EQ(Report("h2", {.error = "the disk is full"}), Phase::kUndone);
+  EXPECT_EQ(HostOf("db"), "h1");
+  EXPECT_EQ(HostOf("car"), "h1");
+}
+
+TEST_F(MovesTest, AnApplicationWithAFixedAddressReturnsToItsDrainedHostAsAWhole) {
+  Request(Service("db", Mount("rows"), R"(,"deploy":{"resources":{"reservations":{"cpus":1.5}}})") +
+          R"(,"web":{"image":"a","networks":{"shop_default":{"ipv4_address":"172.28.0.5"}}},)"
+          R"("car":{"image":"a","network_mode":"service:db",)"
+          R"("depends_on":{"db":{"condition":"service_started"}}})");
+  cluster_.Settings("h1", {.availability = model::Availability::kDrained});
+  ASSERT_EQ(Report("h2", {.prepared = true}), Phase::kStopping);
+  EXPECT_EQ(Report("h2", {.error = "the disk is full"}), Phase::kUndone);
+  EXPECT_EQ(HostOf("db"), "h1");
+  EXPECT_EQ(HostOf("web"), "h1");
+  EXPECT_EQ(HostOf("car"), "h1");
+}
+
+TEST_F(MovesTest, AHostIsNotDrainedWhileItsServicesMayReturn) {
+  Request();
+  cluster_.Settings("h1", {.availability = model::Availability::kDrained});
+  ASSERT_EQ(Report("h2", {.prepared = true}), Phase::kStopping);
+  ASSERT_THAT(status::RemainingOn(cluster_.view(), "h1"), IsEmpty());
+  EXPECT_TRUE(std::holds_alternative<status::Blocked>(
+      status::Drained(cluster_.view(), "h1", cluster_.now())));
+  Complete();
+  EXPECT_TRUE(std::holds_alternative<status::Reached>(
+      status::Drained(cluster_.view(), "h1", cluster_.now())));
+}
+
+TEST_F(MovesTest, AJobDoesNotStartOnTheDrainedHostOfItsData) {
+  UpOnFirstHost(Service("db", Mount("rows")));
+  cluster_.Settings("h1", {.availability = model::Availability::kDrained});
+  cluster_.Run("shop", "dump", R"({"image":"a","volumes":[)" + Mount("rows") + "]}");
+  cluster_.Settle();
+  EXPECT_THAT(cluster_.HostsOf("dump"), IsEmpty());
+}
+
+TEST_F(MovesTest, ANewRolloutStartsNothingOnTheCordonedHostOfItsData) {
+  UpOnFirstHost(Service("db", Mount("rows")));
+  Edit([](model::DesiredState& desired) { desired.scale["db"] = 0; });
+  cluster_.Settings("h1", {.availability = model::Availability::kCordoned});
+  Edit([](model::DesiredState& desired) { desired.scale["db"] = 1; });
+  EXPECT_THAT(cluster_.HostsOf("db"), IsEmpty());
+  EXPECT_THAT(Waiting(), HasSubstr("h1 is cordoned"));
 }
 
 TEST_F(MovesTest, AnOlderAgentRefusesTheMove) {

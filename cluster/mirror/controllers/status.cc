@@ -165,9 +165,11 @@ class MirrorWarnings {
                    MirrorPlacement(view_, name_, mirror_).ServiceObjection(*mirror_.copy)) {
       const auto host = view_.hosts().find(*mirror_.copy);
       const bool leaves = host != view_.hosts().end() && host->second.drained() && !mirror_.problem;
+      const bool is_closed = *objection == "is cordoned" || *objection == "is drained";
       Add(leaves ? Kind::kUnderWay : Kind::kNotice,
           absl::StrCat("the copy is current, but ", *mirror_.copy, " ", *objection),
-          "Not every service could start there after a fail-over.");
+          is_closed ? "The services could fail over to that host, but not be updated there."
+                    : "Not every service could start there after a fail-over.");
     }
   }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/containers/tasks.h"
+#include "cluster/control/volumes/moves.h"
 #include "cluster/control/volumes/trash_seam.h"
 #include "cluster/control/waits/cluster_watch.h"
 #include "cluster/mirror/controllers/controller.h"
@@ -50,6 +51,19 @@ Future<model::Mirror> EditMirror(const Context& context, std::string name, Mirro
   co_return MirrorRefusal("the record of ", name, " keeps changing; try again");
 }
 
+// Returns a volume that a conversion is taking out of the mirror.
+std::optional<std::string> LeavingVolumeOf(const model::ClusterView& view,
+                                           const std::string& mirror) {
+  for (const auto& [key, move] : view.records().Of<model::Move>()) {
+    if (move.kind != model::Move::Kind::kConvert || move.has_switched() || move.is_finished())
+      continue;
+    for (const auto& [name, record] : VolumesOfMirror(view, mirror)) {
+      if (move.volumes.contains(name)) return name;
+    }
+  }
+  return std::nullopt;
+}
+
 absl::Status AimMirror(const model::ClusterView& view, const std::string& name,
                        const std::string& host, model::Mirror& next) {
   if (!view.hosts().contains(host))
@@ -66,6 +80,7 @@ absl::Status AimMirror(const model::ClusterView& view, const std::string& name,
   // Without an error in the record, the scheduler would begin its move again.
   if (cancels && placement.LastingObjection(host)) next.move_error = "a user cancelled it";
   if (host == next.primary) return absl::OkStatus();
+  if (const auto leaving = LeavingVolumeOf(view, name)) return CheckNotMoving(view, *leaving);
   auto objection = placement.ImageObjection(host);
   if (!objection) objection = placement.ServiceObjection(host);
   if (objection) return MirrorRefusal(host, " ", *objection);
@@ -130,7 +145,7 @@ std::set<std::string> HostsWithOwnData(const model::ClusterView& view, const std
   std::erase_if(hosts, [&](const std::string& host) {
     const model::MirrorReport* const report = FindMirrorReport(view, name, host);
     return host != only.value_or(host) || report == nullptr || report->image_bytes == 0 ||
-           report->saved.retired_term == mirror->term || !view.hosts().contains(host) ||
+           mirror::HasRetiredMirror(view, name, host) || !view.hosts().contains(host) ||
            !view.hosts().at(host).info;
   });
   return hosts;

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/waits/cluster_watch.h"
+#include "cluster/model/keys.h"
 #include "cluster/schedule/move_plan.h"
 
 namespace keelson::control {
@@ -52,6 +53,26 @@ Future<bool> CommitAsAdmin(const Context& context, client::Txn txn) {
         absl::PermissionDeniedError("permission denied: only an admin may move volumes"));
   if (!result.ok()) co_return result.status();
   co_return result->succeeded;
+}
+
+// The leader would otherwise begin a cancelled conversion again. An application that has mirrored
+// volumes keeps its two copies.
+void WithdrawConversion(const model::ClusterView& view, const model::Move& move, client::Txn* txn) {
+  if (move.kind != model::Move::Kind::kConvert || move.has_switched() || move.volumes.empty())
+    return;
+  const model::AppId app = move.volumes.begin()->second.next.owner.app();
+  const auto found = view.apps().find(app);
+  if (found == view.apps().end() || !found->second.desired) return;
+  const auto is_mirrored = [&app](const auto& entry) {
+    return entry.second.mirror && !entry.second.removed && entry.second.owner.app() == app;
+  };
+  model::DesiredState desired = *found->second.desired;
+  const bool enters_mirror = move.volumes.begin()->second.next.mirror.has_value();
+  if (enters_mirror && absl::c_any_of(view.resources().volumes(), is_mirrored)) return;
+  desired.copies = enters_mirror ? 1 : 2;
+  const std::string key = model::DesiredStateKey(app);
+  txn->If(client::Compare::ModRevision(key).Equals(view.RevisionOf(key)))
+      .Then(client::Op::Put(key, ToJson(desired)));
 }
 
 }  // namespace
@@ -127,6 +148,7 @@ Future<std::string> CancelMove(const Context& context, std::string volume) {
     client::Txn txn;
     txn.If(client::Compare::ModRevision(key).Equals(view.RevisionOf(key)))
         .Then(client::Op::Put(key, ToJson(move)));
+    WithdrawConversion(view, move, &txn);
     KEELSON_AWAIT_VALUE(stored, CommitAsAdmin(context, txn));
     if (stored) co_return *id;
   }

@@ -107,7 +107,7 @@ void AddWantedMirror(const Situation& situation, std::map<std::string, MirrorCha
     for (const model::AppId& app : host.wanted) wanted.emplace(app, key.scope);
   }
   for (const Conversion& conversion : PendingConversions(situation.view)) {
-    // A host closes a mirror that stays empty, so an earlier one would be created again and again.
+    // A host closes a mirror that stays empty, so none is created while the conversion waits.
     if (conversion.into_mirror && !conversion.error && !conversion.must_wait)
       wanted.emplace(conversion.app, conversion.host);
   }

@@ -6,13 +6,17 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
+#include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/atomic_file.h"
 #include "base/files.h"
+#include "base/owned_fd.h"
 
 namespace keelson::agent {
 namespace {
@@ -32,7 +36,33 @@ absl::Status MakeParents(const std::string& path) {
   return DiskStatus(path, error);
 }
 
+constexpr char kSpareFile[] = "/spare";
+
+// A failure is harmless, because the next write of a move's file tries again.
+void FillSpareFile(const std::string& directory) {
+  constexpr off_t kBytes = 1 << 20;
+  std::error_code error;
+  if (std::filesystem::space(directory, error).available < 16 * kBytes || error) return;
+  const std::string path = directory + kSpareFile;
+  const OwnedFd file(open(path.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+  if (file.ok()) posix_fallocate(file.get(), 0, kBytes);
+}
+
+// Gives up only a part, because other programs take what the write leaves.
+bool ShrinkSpareFile(const std::string& directory, size_t needed) {
+  constexpr off_t kSlack = 16 << 10;
+  const OwnedFd file(open((directory + kSpareFile).c_str(), O_WRONLY | O_NOFOLLOW | O_CLOEXEC));
+  struct stat spare = {};
+  if (!file.ok() || fstat(file.get(), &spare) != 0 || spare.st_size == 0) return false;
+  const off_t rest = std::max<off_t>(spare.st_size - static_cast<off_t>(needed) - kSlack, 0);
+  return ftruncate(file.get(), rest) == 0;
+}
+
 }  // namespace
+
+LocalDisk::LocalDisk(std::string data_directory) : data_directory_(std::move(data_directory)) {
+  FillSpareFile(*data_directory_);
+}
 
 absl::StatusOr<std::string> LocalDisk::Read(const std::string& path) const {
   return ReadFileContent(path);
@@ -80,7 +110,18 @@ absl::Status LocalDisk::Write(const std::string& path, std::string_view text,
                               const Ownership& owner) {
   if (absl::Status status = MakeParents(path); !status.ok()) return status;
   const AtomicFileOptions::Owner ids{static_cast<uid_t>(owner.uid), static_cast<gid_t>(owner.gid)};
-  return WriteFileAtomically(path, text, {.mode = static_cast<mode_t>(owner.mode), .owner = ids});
+  const AtomicFileOptions options{.mode = static_cast<mode_t>(owner.mode), .owner = ids};
+  absl::Status written = WriteFileAtomically(path, text, options);
+  if (!data_directory_ ||
+      (path != *data_directory_ + "/moves.json" && path != *data_directory_ + "/volumes.json"))
+    return written;
+  // A move stops the services before it writes these files, and a full host cannot start them.
+  const std::string no_space = std::generic_category().message(ENOSPC);
+  while (absl::EndsWith(written.message(), no_space) &&
+         ShrinkSpareFile(*data_directory_, text.size()))
+    written = WriteFileAtomically(path, text, options);
+  FillSpareFile(*data_directory_);
+  return written;
 }
 
 absl::Status LocalDisk::WriteUnsynced(const std::string& path, std::string_view text) {

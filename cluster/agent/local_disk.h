@@ -7,6 +7,10 @@ namespace keelson::agent {
 
 class LocalDisk final : public Disk {
  public:
+  LocalDisk() = default;
+  // Keeps spare space in the agent's directory, so that volumes can move off a full disk.
+  explicit LocalDisk(std::string data_directory);
+
   absl::StatusOr<std::string> Read(const std::string& path) const override;
   bool Exists(const std::string& path) const override;
   std::vector<std::string> List(const std::string& directory) const override;
@@ -20,6 +24,9 @@ class LocalDisk final : public Disk {
                         const Ownership& owner) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
   void RemoveAll(const std::string& path) override;
+
+ private:
+  const std::optional<std::string> data_directory_;
 };
 
 }  // namespace keelson::agent

@@ -65,6 +65,14 @@ TEST_F(ForeignPortsTest, AListenerIsNamedWithItsProcess) {
               ElementsAre(HeldPort{111, "udp", ""}, HeldPort{8080, "tcp", "nginx (process 812)"}));
 }
 
+// A directory can be opened but not read, like the files of a process that has just exited.
+TEST_F(ForeignPortsTest, AFileThatFailsToBeReadDoesNotEndTheAgent) {
+  Listen(812, "nginx -g daemon", "tcp", 8080);
+  std::filesystem::remove(directory_.path() + "/812/cgroup");
+  std::filesystem::create_directory(directory_.path() + "/812/cgroup");
+  EXPECT_THAT(Scan(), ElementsAre(HeldPort{8080, "tcp", "nginx (process 812)"}));
+}
+
 TEST_F(ForeignPortsTest, AConnectionHoldsNoPort) {
   Write("net/tcp",
         "  1: 0100007F:1F90 0100007F:9C40 01 00000000:00000000 00:00000000 00000000 "

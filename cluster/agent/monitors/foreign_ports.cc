@@ -1,22 +1,20 @@
 #include "cluster/agent/monitors/foreign_ports.h"
 
 #include <fstream>
-#include <iterator>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/files.h"
 #include "cluster/net/network_state.h"
 #include "cluster/net/ports/listeners.h"
 
 namespace keelson::agent {
 namespace {
 
-std::string Content(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(file), {}};
-}
+// The process may exit at any time.
+std::string Content(const std::string& path) { return ReadFileContent(path).value_or(""); }
 
 }  // namespace
 

@@ -58,8 +58,8 @@ def full_host(lab: Lab, _: int) -> str:
     fill_disk(lab)
     fails(project.kvctl("volume backup", check=False), "h1 has a full disk")
     lab.kvctl("node", "uncordon", "h2")
-    # Whatever the stopped container frees is taken again at once.
-    lab["h1"].sh("timeout 60 sh -c 'while sleep 0.02; do cat /dev/zero >>/srv/small/filler; done' >/dev/null 2>&1 &")
+    # Until the lab ends, this program takes each page that another one frees.
+    lab["h1"].start("filler", "sh", "-c", "while :; do printf %4096s x; done >>/srv/small/filler 2>/dev/null")
     drained = lab.kvctl("node", "drain", "h1", "--wait")
     require("tight_rows.before-" in drained.stderr, "the drain does not name the data that stays")
     require(project.the("db")["host"] == "h2" and sh(project, "cat /rows/mark") == "one\n", "the data has not moved")

@@ -62,7 +62,8 @@ struct Service {
   std::vector<std::string> beside = {};      // Services whose host it must share.
   std::set<std::string> peers = {};          // Set by MakePlan: see quorum.h.
   std::vector<Tie> ties = {};                // Set by DataPlacement, in a copy for one container.
-  bool ignores_drain = false;                // And a cordon. Set by Placer, in such a copy.
+  // Whether a drained or cordoned host is eligible. Placer sets it in a copy for one container.
+  bool ignores_drain = false;
 };
 // Whether the service asks the engine for GPUs or other devices of a driver.
 bool ReservesDevices(const model::ServiceSpec& spec);

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/control/hosts/hosts.h"
 #include "cluster/control/volumes/mirrors.h"
 #include "cluster/events/alerts.h"
 #include "cluster/status/problem.h"
@@ -52,6 +53,17 @@ TEST_F(MirrorAdviceTest, AFullMirrorGrowsWithALargerSize) {
   request.package.mirror_bytes = 2 * record().bytes;
   ASSERT_EQ(Up(request), absl::OkStatus());
   ExpectEnd();
+}
+
+TEST_F(MirrorAdviceTest, ACordonDoesNotHideATaintThatPreventsAFailOver) {
+  const std::string copy = *record().copy;
+  for (const auto& host : sim_.hosts)
+    ASSERT_TRUE(Await(control::CordonHost(sim_.context, host->name())).ok());
+  Pass(3);
+  ASSERT_THAT(Report(), HasSubstr("could fail over to that host"));
+  ASSERT_TRUE(Await(control::TaintHost(sim_.context, copy, {{"gpu", "only"}})).ok());
+  Pass(3);
+  EXPECT_THAT(Report(), HasSubstr("Not every service could start there"));
 }
 
 TEST_F(MirrorAdviceTest, AMoveRepairsADamagedFileSystem) {

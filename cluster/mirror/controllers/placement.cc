@@ -112,10 +112,20 @@ std::optional<std::string> MirrorPlacement::LastingObjection(const std::string& 
 }
 
 std::optional<std::string> MirrorPlacement::ServiceObjection(const std::string& host) const {
+  return ObjectionOfUsers(host, /*ignores_drain=*/false);
+}
+
+std::optional<std::string> MirrorPlacement::FailOverObjection(const std::string& host) const {
+  return ObjectionOfUsers(host, /*ignores_drain=*/true);
+}
+
+std::optional<std::string> MirrorPlacement::ObjectionOfUsers(const std::string& host,
+                                                             bool ignores_drain) const {
   if (auto objection = LastingObjection(host)) return objection;
   for (const model::Allocation& user : users_) {
-    std::string objection = schedule::IneligibleBecause(
-        host, view_.hosts().at(host), schedule::ServiceOf(user.service(), user.spec));
+    schedule::Service service = schedule::ServiceOf(user.service(), user.spec);
+    service.ignores_drain = ignores_drain;
+    std::string objection = schedule::IneligibleBecause(host, view_.hosts().at(host), service);
     if (!objection.empty()) return objection;
   }
   return std::nullopt;

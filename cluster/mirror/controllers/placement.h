@@ -33,6 +33,8 @@ class MirrorPlacement {
   std::optional<std::string> LastingObjection(const std::string& host) const;
   // Why the services could not start there now.
   std::optional<std::string> ServiceObjection(const std::string& host) const;
+  // Why they could not start there after a fail-over, which ignores a drain and a cordon.
+  std::optional<std::string> FailOverObjection(const std::string& host) const;
 
   // Whether the primary's engine has been down or its disk full for long, and no user of the
   // volumes still runs.
@@ -48,6 +50,8 @@ class MirrorPlacement {
   std::optional<std::string> ChoosePrimary() const;
 
  private:
+  std::optional<std::string> ObjectionOfUsers(const std::string& host, bool ignores_drain) const;
+
   const model::ClusterView& view_;
   const std::string& name_;
   const model::Mirror& mirror_;

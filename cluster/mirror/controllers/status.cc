@@ -161,16 +161,23 @@ class MirrorWarnings {
           "The services cannot fail over until a second copy is current. " +
               AdviceIfNotCurrent(status.state),
           status.since);
-    } else if (const auto objection =
-                   MirrorPlacement(view_, name_, mirror_).ServiceObjection(*mirror_.copy)) {
-      const auto host = view_.hosts().find(*mirror_.copy);
-      const bool leaves = host != view_.hosts().end() && host->second.drained() && !mirror_.problem;
-      const bool is_closed = *objection == "is cordoned" || *objection == "is drained";
-      Add(leaves ? Kind::kUnderWay : Kind::kNotice,
-          absl::StrCat("the copy is current, but ", *mirror_.copy, " ", *objection),
-          is_closed ? "The services could fail over to that host, but not be updated there."
-                    : "Not every service could start there after a fail-over.");
+    } else {
+      AddObjectionToCopy();
     }
+  }
+
+  void AddObjectionToCopy() {
+    const MirrorPlacement placement(view_, name_, mirror_);
+    const auto objection = placement.ServiceObjection(*mirror_.copy);
+    if (!objection) return;
+    const auto obstacle = placement.FailOverObjection(*mirror_.copy);
+    const auto host = view_.hosts().find(*mirror_.copy);
+    const bool leaves = host != view_.hosts().end() && host->second.drained() && !mirror_.problem;
+    Add(leaves ? Kind::kUnderWay : Kind::kNotice,
+        absl::StrCat("the copy is current, but ", *mirror_.copy, " ",
+                     obstacle.value_or(*objection)),
+        obstacle ? "Not every service could start there after a fail-over."
+                 : "The services could fail over to that host, but not be updated there.");
   }
 
   std::string MoveCommand(const std::string& host) const {

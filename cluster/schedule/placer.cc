@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/model/inventory.h"
+#include "cluster/model/keys.h"
 #include "cluster/model/move.h"
 #include "cluster/schedule/in_place.h"
 #include "cluster/schedule/misplaced.h"
@@ -192,24 +193,38 @@ Placer::Choice Placer::ChooseByData(const ServicePlan& plan, const Slot& slot,
   return there.host ? there : choice;
 }
 
+// A drain or a cordon holds back the containers that a rollout adds, unless a mirror of the
+// application has failed over since the user's request.
+bool Placer::MayIgnoreDrain() const {
+  using Step = model::RolloutStatus::Step;
+  if (step_ != Step::kRolling && step_ != Step::kRollingBack) return step_ != Step::kStopped;
+  const int64_t requested = cluster_.RevisionOf(model::DesiredStateKey(app_));
+  return absl::c_any_of(cluster_.resources().volumes_by_mirror(), [&](const auto& mirror) {
+    return absl::c_any_of(mirror.second, [&](const std::string& volume) {
+      return cluster_.resources().volumes().at(volume).owner.app() == app_ &&
+             cluster_.RevisionOf(model::VolumeKey(volume)) > requested;
+    });
+  });
+}
+
 // A move or a fail-over has taken the container of such a slot. It would stay down if a drain or a
 // cordon kept it off the host of its data, or off that of the containers that it needs.
 std::optional<std::string> Placer::OnlyHostOf(const ServicePlan& plan, const Slot& slot,
                                               const std::optional<std::string>& required) const {
   const bool is_job = !plan_.services.contains(plan.service.name);
-  if (!has_ended_ || is_job || plan.service.global ||
+  if (is_job || plan.service.global ||
       absl::c_any_of(slot.tasks, [](const SlotTask& task) { return task.live; }))
     return std::nullopt;
-  if (shared_host_ || !plan.service.beside.empty()) return required;
-  const std::optional<std::string> data = data_.HostOfSlot(plan, slot.number);
-  return !required || required == data ? data : std::nullopt;
+  const bool follows = shared_host_ || !plan.service.beside.empty();
+  const std::optional<std::string> only = follows ? required : data_.HostOfSlot(plan, slot.number);
+  return only && (!required || required == only) && MayIgnoreDrain() ? only : std::nullopt;
 }
 
 Placer::Choice Placer::ChooseForWhole(const std::set<std::string>& avoid) const {
   Choice choice = data_.ChooseForWhole(avoid, now_, [&](const Service& whole) {
     return placement_.Choose(app_, whole, avoid, std::nullopt);
   });
-  if (choice.host || !has_ended_) return choice;
+  if (choice.host || !MayIgnoreDrain()) return choice;
   for (const auto& [name, plan] : plan_.services) {  // See OnlyHostOf.
     const std::optional<std::string> data = data_.HostOfSlot(plan, 1);
     if (data && cluster_.IsLive(*data) &&

@@ -27,9 +27,7 @@ class Placer {
         placement_(placement),
         plan_(plan),
         now_(now),
-        has_ended_(rollout.step != model::RolloutStatus::Step::kRolling &&
-                   rollout.step != model::RolloutStatus::Step::kRollingBack &&
-                   rollout.step != model::RolloutStatus::Step::kStopped),
+        step_(rollout.step),
         data_(app, cluster, placement.volumes(), plan, rollout.new_volumes) {}
 
   // For an application whose containers must be together: chooses their host.
@@ -74,6 +72,7 @@ class Placer {
   Choice ChooseByData(const ServicePlan& plan, const Slot& slot, const std::set<std::string>& avoid,
                       const std::optional<std::string>& required);
   Choice ChooseForWhole(const std::set<std::string>& avoid) const;
+  bool MayIgnoreDrain() const;
   std::optional<std::string> OnlyHostOf(const ServicePlan& plan, const Slot& slot,
                                         const std::optional<std::string>& required) const;
   Placement::Replaced ReplacedBy(const Service& service, const Slot& slot) const;
@@ -94,7 +93,7 @@ class Placer {
   Placement& placement_;
   const ReleasePlan& plan_;
   const model::Millis now_;
-  const bool has_ended_;  // Whether the services should run, and no rollout is under way.
+  const model::RolloutStatus::Step step_;
   DataPlacement data_;
   std::optional<std::string> shared_host_;
   std::optional<Choice> no_shared_host_;

@@ -1,6 +1,7 @@
 // A primary that is live, but on which the services cannot work.
 #include <gmock/gmock.h>
 
+#include "cluster/control/hosts/hosts.h"
 #include "cluster/control/volumes/mirrors.h"
 #include "cluster/events/alerts.h"
 #include "cluster/events/failover_watch.h"
@@ -104,6 +105,32 @@ TEST_F(CopiesTest, APrimaryThatReachesNoCopyRaisesAnAlertAndTheStaleImageStays) 
   EXPECT_EQ(DeviceOn(*before.copy).image.data, stale);
   sim_.mirrors.drbd().Heal(sim_.Host(before.primary).address());
   EXPECT_TRUE(Heals());
+}
+
+TEST_F(CopiesTest, TheServicesFailOverToACordonedHostDuringARollout) {
+  control::DeployRequest request = MirroredCluster::Request("shop");
+  model::ServiceSpec db = *request.package.application.services.at("db");
+  model::ServiceSpec base = db;
+  base.mounts = {{.source = "shop_base", .target = "/base"}};
+  db.mounts.push_back(base.mounts.front());
+  db.depends_on["base"] = {};
+  request.package.application.volumes["shop_base"] = {};
+  request.package.application.services["base"] = base;
+  request.package.application.services["db"] = db;
+  model::ServiceSpec queue = *request.package.application.services.at("queue");
+  queue.deploy.replicas = 2;
+  queue.deploy.update_config.delay = absl::Minutes(10);
+  request.package.application.services["queue"] = queue;
+  ASSERT_EQ(Up(request), absl::OkStatus());
+  queue.image = "stateful:2";
+  request.package.application.services["queue"] = queue;
+  ASSERT_TRUE(Await(control::Deploy(sim_.context, request)).ok());
+  Pass(10);
+  const model::Mirror before = record();
+  ASSERT_TRUE(Await(control::CordonHost(sim_.context, *before.copy)).ok());
+  sim_.Host(before.primary).LosePower();
+  Pass(45);
+  EXPECT_TRUE(Writes());
 }
 
 TEST_F(CopiesTest, AFailoverIsKnownToBeBlockedOnceTheHostOfTheCopyIsFull) {

@@ -36,6 +36,10 @@ class Disk {
   // Replaces the file atomically, and waits for the device. Call it on a worker thread.
   virtual absl::Status Write(const std::string& path, std::string_view text,
                              const Ownership& owner) = 0;
+  // Like Write, but takes the agent's spare space if the disk is full. The space suffices only for
+  // small files in the agent's directory.
+  virtual absl::Status WriteEvenIfFull(const std::string& path, std::string_view text,
+                                       const Ownership& owner) = 0;
   // Replaces the file atomically for other processes, but a power loss may destroy it.
   virtual absl::Status WriteUnsynced(const std::string& path, std::string_view text) = 0;
   virtual absl::Status MakeDirectory(const std::string& path, const Ownership& owner) = 0;

@@ -12,7 +12,6 @@
 #include <system_error>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/atomic_file.h"
 #include "base/files.h"
@@ -36,32 +35,33 @@ absl::Status MakeParents(const std::string& path) {
   return DiskStatus(path, error);
 }
 
-constexpr char kSpareFile[] = "/spare";
+constexpr off_t kSpareBytes = 1 << 20;
+constexpr off_t kSpareStep = 16 << 10;
 
-// A failure is harmless, because the next write of a move's file tries again.
-void FillSpareFile(const std::string& directory) {
-  constexpr off_t kBytes = 1 << 20;
-  std::error_code error;
-  if (std::filesystem::space(directory, error).available < 16 * kBytes || error) return;
-  const std::string path = directory + kSpareFile;
+// Takes as much as the disk has. The next write tries again for the rest.
+void FillSpareFile(const std::string& path) {
   const OwnedFd file(open(path.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-  if (file.ok()) posix_fallocate(file.get(), 0, kBytes);
+  struct stat spare = {};
+  if (!file.ok() || fstat(file.get(), &spare) != 0) return;
+  for (off_t size = spare.st_size; size < kSpareBytes; size += kSpareStep) {
+    if (posix_fallocate(file.get(), size, std::min(kSpareStep, kSpareBytes - size)) != 0) return;
+  }
 }
 
 // Gives up only a part, because other programs take what the write leaves.
-bool ShrinkSpareFile(const std::string& directory, size_t needed) {
-  constexpr off_t kSlack = 16 << 10;
-  const OwnedFd file(open((directory + kSpareFile).c_str(), O_WRONLY | O_NOFOLLOW | O_CLOEXEC));
+bool ShrinkSpareFile(const std::string& path, off_t bytes) {
+  const OwnedFd file(open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_CLOEXEC));
   struct stat spare = {};
   if (!file.ok() || fstat(file.get(), &spare) != 0 || spare.st_size == 0) return false;
-  const off_t rest = std::max<off_t>(spare.st_size - static_cast<off_t>(needed) - kSlack, 0);
-  return ftruncate(file.get(), rest) == 0;
+  const off_t rest = std::max<off_t>(spare.st_size - bytes, 0);
+  // A file system with a journal reuses the blocks only after a commit.
+  return ftruncate(file.get(), rest) == 0 && fsync(file.get()) == 0;
 }
 
 }  // namespace
 
-LocalDisk::LocalDisk(std::string data_directory) : data_directory_(std::move(data_directory)) {
-  FillSpareFile(*data_directory_);
+LocalDisk::LocalDisk(std::string spare_file) : spare_file_(std::move(spare_file)) {
+  FillSpareFile(*spare_file_);
 }
 
 absl::StatusOr<std::string> LocalDisk::Read(const std::string& path) const {
@@ -110,17 +110,19 @@ absl::Status LocalDisk::Write(const std::string& path, std::string_view text,
                               const Ownership& owner) {
   if (absl::Status status = MakeParents(path); !status.ok()) return status;
   const AtomicFileOptions::Owner ids{static_cast<uid_t>(owner.uid), static_cast<gid_t>(owner.gid)};
-  const AtomicFileOptions options{.mode = static_cast<mode_t>(owner.mode), .owner = ids};
-  absl::Status written = WriteFileAtomically(path, text, options);
-  if (!data_directory_ ||
-      (path != *data_directory_ + "/moves.json" && path != *data_directory_ + "/volumes.json"))
-    return written;
-  // A move stops the services before it writes these files, and a full host cannot start them.
-  const std::string no_space = std::generic_category().message(ENOSPC);
-  while (absl::EndsWith(written.message(), no_space) &&
-         ShrinkSpareFile(*data_directory_, text.size()))
-    written = WriteFileAtomically(path, text, options);
-  FillSpareFile(*data_directory_);
+  return WriteFileAtomically(path, text, {.mode = static_cast<mode_t>(owner.mode), .owner = ids});
+}
+
+absl::Status LocalDisk::WriteEvenIfFull(const std::string& path, std::string_view text,
+                                        const Ownership& owner) {
+  absl::Status written = Write(path, text, owner);
+  if (!spare_file_) return written;
+  const std::lock_guard lock(spare_mutex_);
+  // Another program may take the freed space first, and XFS needs much more than it uses.
+  for (off_t bytes = std::ssize(text) + kSpareStep;
+       !written.ok() && ShrinkSpareFile(*spare_file_, bytes); bytes *= 2)
+    written = Write(path, text, owner);
+  FillSpareFile(*spare_file_);
   return written;
 }
 

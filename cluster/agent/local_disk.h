@@ -1,6 +1,8 @@
 // The Disk of a real host.
 #pragma once
 
+#include <mutex>
+
 #include "cluster/agent/disk.h"
 
 namespace keelson::agent {
@@ -8,8 +10,8 @@ namespace keelson::agent {
 class LocalDisk final : public Disk {
  public:
   LocalDisk() = default;
-  // Keeps spare space in the agent's directory, so that volumes can move off a full disk.
-  explicit LocalDisk(std::string data_directory);
+  // Allocates the spare space of WriteEvenIfFull in this file.
+  explicit LocalDisk(std::string spare_file);
 
   absl::StatusOr<std::string> Read(const std::string& path) const override;
   bool Exists(const std::string& path) const override;
@@ -18,6 +20,8 @@ class LocalDisk final : public Disk {
   std::optional<std::string> MountPointOf(const std::string& path) const override;
   absl::Status Write(const std::string& path, std::string_view text,
                      const Ownership& owner) override;
+  absl::Status WriteEvenIfFull(const std::string& path, std::string_view text,
+                               const Ownership& owner) override;
   absl::Status WriteUnsynced(const std::string& path, std::string_view text) override;
   absl::Status MakeDirectory(const std::string& path, const Ownership& owner) override;
   absl::Status MakeLink(const std::string& path, const std::string& target,
@@ -26,7 +30,8 @@ class LocalDisk final : public Disk {
   void RemoveAll(const std::string& path) override;
 
  private:
-  const std::optional<std::string> data_directory_;
+  const std::optional<std::string> spare_file_;
+  std::mutex spare_mutex_;
 };
 
 }  // namespace keelson::agent

@@ -35,7 +35,10 @@ Background SavedFile::Save() {
     const std::vector<client::Promise<Done>> flushes = std::exchange(flushes_, {});
     if (std::exchange(changed_, false)) {
       const auto write = [disk = &disk_, path = options_.path, owner = options_.owner,
-                          text = options_.encode()] { return disk->Write(path, text, owner); };
+                          even_if_full = options_.even_if_full, text = options_.encode()] {
+        return even_if_full ? disk->WriteEvenIfFull(path, text, owner)
+                            : disk->Write(path, text, owner);
+      };
       KEELSON_AWAIT_RESULT(written, workers_.Run(write));
       if (!written.ok() && last_write_.ok()) options_.failed(written.status());
       last_write_ = written.status();

@@ -17,6 +17,8 @@ class SavedFile {
   struct Options {
     std::string path = {};
     Ownership owner = {};
+    // A move stops the services before it writes such a file, and a full host cannot start them.
+    bool even_if_full = false;
     absl::Duration delay = {};                 // changes within this time share one write
     std::function<std::string()> encode = {};  // returns the current content
     // Reports the first of consecutive failed writes. A failed write is retried every second.

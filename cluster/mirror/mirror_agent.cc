@@ -30,6 +30,7 @@ MirrorAgent::MirrorAgent(Context context)
     : context_(std::move(context)),
       file_(context_.loop(), context_.workers, context_.disk,
             {.path = SavedMirrorsPath(context_.data_directory),
+             .even_if_full = true,
              .encode = [this] { return Encode(); },
              .failed =
                  [this](const absl::Status& error) {

@@ -289,8 +289,11 @@ Background Replica::SearchOutsiders() {
   move_obstacle_ = "the search for other users of the volumes has not ended";
   while (saved_.record.move_to && contents() != nullptr) {
     KEELSON_AWAIT_RESULT(checked, CheckNoOutsider(context_, device_, *contents_));
+    // A host that cannot save the record would not release the device after the stop.
+    KEELSON_AWAIT_RESULT(durable, file_.Flush());
     move_obstacle_.reset();
     if (!checked.ok()) move_obstacle_ = std::string(checked.status().message());
+    if (!durable.ok()) move_obstacle_ = std::string(durable.status().message());
     KEELSON_AWAIT(context_.loop().Sleep(absl::Seconds(2)));
   }
   move_obstacle_.reset();

@@ -29,7 +29,7 @@ run_ctest() {
 
 test_fast() { need zsh fish rsync restic openssh-client; build release --target fast_tests; run_ctest release fast; }
 # They wait more than they compute.
-test_servers() { need_peers; need_browser; need python3-kazoo haproxy curl zstd restic openssh-client openssl iproute2 nftables iptables python3-dnspython; build release --target process_tests; run_ctest release process -j 3; }
+test_servers() { need_peers; need_browser; need e2fsprogs xfsprogs python3-kazoo haproxy curl zstd restic openssh-client openssl iproute2 nftables iptables python3-dnspython; build release --target process_tests; run_ctest release process -j 3; }
 test_versions() { need openssh-client iproute2 nftables iptables python3-dnspython; build release --target rsync_test restic_test net_process; python3 -B tests/versions.py build/release/bin "$@"; }
 test_etcd() { need_peers; build release --target etcd_tests; run_ctest release etcd -j 2; }
 test_rollback() { build release --target kvd kvctl; python3 -B tests/released/rollback_test.py build/release/bin; }

@@ -59,6 +59,14 @@ absl::Status FakeDisk::Write(const std::string& path, std::string_view text,
   return Create(path, {Entry::Kind::kFile, std::string(text), owner});
 }
 
+absl::Status FakeDisk::WriteEvenIfFull(const std::string& path, std::string_view text,
+                                       const agent::Ownership& owner) {
+  const bool was_full = std::exchange(full_, full_ && !has_spare_);
+  absl::Status written = Write(path, text, owner);
+  full_ = was_full;
+  return written;
+}
+
 absl::Status FakeDisk::WriteUnsynced(const std::string& path, std::string_view text) {
   return Create(path, {Entry::Kind::kUnsyncedFile, std::string(text), {}});
 }

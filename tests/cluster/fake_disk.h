@@ -24,6 +24,8 @@ class FakeDisk final : public agent::Disk {
   std::optional<std::string> MountPointOf(const std::string& path) const override;
   absl::Status Write(const std::string& path, std::string_view text,
                      const agent::Ownership& owner) override;
+  absl::Status WriteEvenIfFull(const std::string& path, std::string_view text,
+                               const agent::Ownership& owner) override;
   absl::Status WriteUnsynced(const std::string& path, std::string_view text) override;
   absl::Status MakeDirectory(const std::string& path, const agent::Ownership& owner) override;
   absl::Status MakeLink(const std::string& path, const std::string& target,
@@ -33,6 +35,8 @@ class FakeDisk final : public agent::Disk {
 
   // While the disk is full, nothing can be created or written outside kMemory.
   void SetFull(bool full) { full_ = full; }
+  // Whether WriteEvenIfFull is an exception to that.
+  void SetSpareSpace(bool has_spare) { has_spare_ = has_spare; }
   // The directory that is a file system of its own. Its content does not change.
   void SetMounted(std::optional<std::string> directory) { mounted_ = std::move(directory); }
   // Drops everything in kMemory, and the files that were not synced.
@@ -67,6 +71,7 @@ class FakeDisk final : public agent::Disk {
   std::map<std::string, Entry> entries_;  // by path; every parent is there, too
   std::optional<std::string> mounted_;
   bool full_ = false;
+  bool has_spare_ = false;
   int failed_writes_ = 0;
   mutable int64_t last_inode_ = 0;
 };

@@ -40,6 +40,7 @@ void HostFaults::AddOfHosts() {
                           cluster_.dice().Between(milliseconds(500), milliseconds(12000)));
                     }});
   kinds_.push_back({"disk full", [this](SimHost& host, SimMember&) {
+                      host.SetSpareSpace(cluster_.dice().OneIn(2));
                       host.SetDiskFull(true);
                       Later(500, 20000, [&host] { host.SetDiskFull(false); });
                     }});

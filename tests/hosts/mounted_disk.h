@@ -36,6 +36,10 @@ class MountedDisk final : public agent::Disk {
                      const agent::Ownership& owner) override {
     return Changing(path).Write(path, text, owner);
   }
+  absl::Status WriteEvenIfFull(const std::string& path, std::string_view text,
+                               const agent::Ownership& owner) override {
+    return Changing(path).WriteEvenIfFull(path, text, owner);
+  }
   absl::Status WriteUnsynced(const std::string& path, std::string_view text) override {
     return Changing(path).WriteUnsynced(path, text);
   }

@@ -69,6 +69,7 @@ class SimHost {
   void SetOverlayCut(const std::string& peer, bool cut);
   // While the disk is full, the agent can write only to its run directory.
   void SetDiskFull(bool full) { disk_.SetFull(disk_full_ = full); }
+  void SetSpareSpace(bool has_spare) { disk_.SetSpareSpace(has_spare); }
   // Other programs take or release space.
   void SetFreeBytes(int64_t bytes) { capacity_ += bytes - FreeBytes(); }
   int64_t FreeBytes() const;

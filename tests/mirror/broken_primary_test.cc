@@ -107,6 +107,27 @@ TEST_F(CopiesTest, APrimaryThatReachesNoCopyRaisesAnAlertAndTheStaleImageStays) 
   EXPECT_TRUE(Heals());
 }
 
+TEST_F(CopiesTest, AMirrorMovesOffAFullDisk) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = record();
+  sim_.Host(before.primary).SetSpareSpace(true);
+  sim_.Host(before.primary).SetDiskFull(true);
+  ASSERT_EQ(Await(control::MoveMirror(sim_.context, name(), *before.copy)).status(),
+            absl::OkStatus());
+  Pass(30);
+  EXPECT_EQ(record().primary, before.copy);
+  EXPECT_TRUE(Writes());
+}
+
+TEST_F(CopiesTest, AMoveOffAFullDiskWithoutSpareSpaceStopsNothing) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  sim_.Host(record().primary).SetDiskFull(true);
+  ASSERT_TRUE(Await(control::MoveMirror(sim_.context, name(), *record().copy)).ok());
+  Pass(45);
+  EXPECT_THAT(record().move_error.value_or(""), ::testing::HasSubstr("No space left"));
+  EXPECT_TRUE(Writes());
+}
+
 TEST_F(CopiesTest, TheServicesFailOverToACordonedHostDuringARollout) {
   control::DeployRequest request = MirroredCluster::Request("shop");
   model::ServiceSpec db = *request.package.application.services.at("db");

@@ -93,6 +93,27 @@ TEST_F(TrashTest, ANameDoesNotSelectOlderDataWhileTheHostOfTheNewestIsAway) {
   EXPECT_TRUE(StartsWith(last));
 }
 
+TEST_F(TrashTest, AVolumeMovesOffAFullDisk) {
+  Do(sim_.Up(1));
+  const int64_t last = Newest();
+  const std::string target = OtherHost();
+  Holder().SetSpareSpace(true);
+  Holder().SetDiskFull(true);
+  Do(sim_.Move(kRows, target));
+  EXPECT_EQ(Holder().name(), target);
+  EXPECT_TRUE(sim_.data().Contains(kRows, last));
+}
+
+TEST_F(TrashTest, AMoveOffAFullDiskWithoutSpareSpaceStopsNothing) {
+  Do(sim_.Up(1));
+  Holder().SetDiskFull(true);
+  Do(sim_.Move(kRows, OtherHost()));
+  const auto& moves = sim_.rules.truth().records().Of<model::Move>();
+  ASSERT_EQ(moves.size(), 1U);
+  EXPECT_THAT(moves.begin()->second.error.value_or(""), HasSubstr("No space left"));
+  EXPECT_FALSE(moves.begin()->second.stopped);
+}
+
 TEST_F(TrashTest, ARestoreDoesNotUseFilesThatWereFetchedBeforeAPowerLoss) {
   Do(sim_.Up(1));
   Do(sim_.BackUp());

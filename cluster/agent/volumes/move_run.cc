@@ -68,6 +68,7 @@ MoveRun::Step MoveRun::NextBeforeSwitch(const model::Move& stored) const {
   const bool stopping = stored.phase == model::Move::Phase::kStopping;
   if (is_source() && stopping && report_.sealed != stored.round)
     return HasLocalUser(stored) ? nullptr : &MoveRun::Seal;
+  if (!is_target() && !stopping && !has_checked_disk_) return &MoveRun::CheckDisk;
   if (!is_target() || (stopping && report_.complete == stored.round)) return nullptr;
   if (!entry_.receiving) return &MoveRun::Check;
   if (!report_.prepared) return &MoveRun::Prepare;
@@ -173,6 +174,12 @@ void MoveRun::Publish() {
 client::Future<Done> MoveRun::Save() {
   file_.MarkChanged();
   return file_.Flush();
+}
+
+// A source that could not seal its copies says so while the services still run.
+client::Future<Done> MoveRun::CheckDisk() {
+  has_checked_disk_ = true;
+  return Save();
 }
 
 client::Future<Done> MoveRun::Check() {

@@ -66,6 +66,7 @@ class MoveRun {
   absl::Status CheckGenerations() const;
 
   client::Future<Done> Save();
+  client::Future<Done> CheckDisk();
   client::Future<Done> Check();
   client::Future<Done> Prepare();
   client::Future<Done> Seal();
@@ -85,6 +86,7 @@ class MoveRun {
   std::optional<client::EventLoop::Instant> failing_since_;
   int resumptions_ = 0;  // Attempts of Prepare that failed after they had copied something.
   std::optional<client::Promise<Done>> waiter_;
+  bool has_checked_disk_ = false;
   bool ended_ = false;
 };
 

@@ -27,6 +27,7 @@ Moves::Moves(MoveContext context, engine::Workers& workers, Disk& disk, const st
       journal_{.host = context_.ledger.host()},
       file_(context_.loop, workers, disk,
             {.path = path,
+             .even_if_full = true,
              .encode = [this] { return model::EncodeText(journal_); },
              .failed =
                  [this](const absl::Status& error) {

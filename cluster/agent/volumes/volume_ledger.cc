@@ -46,6 +46,7 @@ VolumeLedger::VolumeLedger(const Parts& parts, Options options)
       state_{.host = options_.host},
       file_(parts.loop, parts.workers, parts.disk,
             {.path = options_.path,
+             .even_if_full = true,
              .encode = [this] { return model::EncodeText(state_); },
              .failed =
                  [this](const absl::Status& error) {

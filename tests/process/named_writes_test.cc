@@ -27,6 +27,7 @@ namespace keelson::testing {
 namespace {
 
 constexpr int kNamedWriters = 16;
+constexpr int kLeastKills = 5;
 
 struct Answer {
   grpc::Status status;
@@ -37,6 +38,7 @@ struct Answer {
 
 struct Counts {
   std::atomic<int> sent{0}, settled{0}, unknown_tries{0}, repeated{0}, refused{0}, too_old{0};
+  std::atomic<int> kills{0};
   std::atomic<bool> given_up{false};  // nothing more will be settled
 };
 
@@ -51,8 +53,11 @@ class Writer {
     }
   }
 
+  // A fast writer goes on until the leader has been killed often enough.
   void Run(int writes) {
-    for (int i = 0; i < writes; ++i) Write(absl::StrCat("named/", number_, "/", i));
+    for (int i = 0; !counts_.given_up && (i < writes || counts_.kills < kLeastKills); ++i) {
+      Write(absl::StrCat("named/", number_, "/", i));
+    }
   }
 
   // Key and revision of each write that was acknowledged; keys of those that were refused.
@@ -179,7 +184,7 @@ class NamedWritesTest : public ::testing::Test {
   }
 
   // Kills the leader, if there is one, and starts it again; whether all run.
-  bool KillLeader(int* kills) {
+  bool KillLeader(std::atomic<int>* kills) {
     const int leader = Leader();
     if (leader < 0) return AllRun();
     cluster_->member(leader).Kill();
@@ -227,22 +232,21 @@ TEST_F(NamedWritesTest, EachIsAppliedOnceOverKillsOfTheLeader) {
       --running;
     });
   }
-  int kills = 0;
   // As soon as a share of the writes was answered since the last kill.
   while (running > 0 && !HasFailure()) {
     const int settled = counts.settled;
     WaitUntil(absl::Seconds(30),
               [&] { return !AllRun() || running == 0 || counts.settled >= settled + writes / 40; });
-    if (HasFailure() || !KillLeader(&kills)) counts.given_up = true;
+    if (HasFailure() || !KillLeader(&counts.kills)) counts.given_up = true;
   }
   for (std::thread& thread : threads) thread.join();
   ASSERT_FALSE(counts.given_up) << "writes are open";
   std::printf(
       "%d writes settled in %d calls, %d kills: %d calls told nothing, %d repeated, "
       "%d refused, %d too old\n",
-      counts.settled.load(), counts.sent.load(), kills, counts.unknown_tries.load(),
+      counts.settled.load(), counts.sent.load(), counts.kills.load(), counts.unknown_tries.load(),
       counts.repeated.load(), counts.refused.load(), counts.too_old.load());
-  EXPECT_GE(kills, 5);
+  EXPECT_GE(counts.kills, kLeastKills);
   EXPECT_GT(counts.repeated, 0);
   std::map<std::string, mvccpb::KeyValue> stored;
   for (mvccpb::KeyValue& kv : Stored()) stored[kv.key()] = std::move(kv);

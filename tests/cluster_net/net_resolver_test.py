@@ -97,8 +97,10 @@ class ResolverTest(WithHosts):
     def test_a_device_that_a_crashed_engine_has_left_does_not_keep_the_address_of_a_new_container(self) -> None:
         run("ip", "netns", "add", PREFIX + "ended")
         self.addCleanup(run, "ip", "netns", "del", PREFIX + "ended")
-        batch("h1", f"link add ended type veth peer name eth0 netns {PREFIX}ended\nlink set ended master keelson0 up\n")
+        batch("h1", f"link add ended type veth peer name eth0 netns {PREFIX}ended\n")
         batch("ended", f"address add {WEB1}/24 dev eth0\nlink set eth0 up\n")
+        # The device joins the bridge last. While `ip` runs in the namespace, it would count as a new container.
+        batch("h1", "link set ended master keelson0 up\n")
         self.start_container("web1")
         wait_until("the device is deleted", lambda: " ended@" not in sh("h1", "ip link"), seconds=10)
         self.await_redirect("web1")

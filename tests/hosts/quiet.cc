@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/model/host_health.h"
 #include "cluster/schedule/service.h"
@@ -94,9 +95,22 @@ std::string Quiet::TroubleOf(const model::AppId& id, const model::AppView& view)
     if (running == count) continue;
     // An unchanged service that the hosts refuse fails no release, but the status must name it.
     if (running < count && status.failing.contains(name) && status.refused.contains(name)) continue;
+    // The rollout has ended earlier. ProblemRules demands that the outage is reported.
+    if (running == 0 && count > 0 && !spec->networks.empty() && OthersHoldSubnetEverywhere(app))
+      continue;
     return absl::StrCat(is, "; of ", name, " run ", running, " containers, not ", count);
   }
   return "";
+}
+
+bool Quiet::OthersHoldSubnetEverywhere(const std::string& app) const {
+  const auto is_of_another = [&app](const auto& network) {
+    return absl::StrContains(network.first, "_lan.") &&
+           !absl::StrContains(network.first, app + "_lan.");
+  };
+  return std::ranges::all_of(hosts_, [&](const auto& host) {
+    return std::ranges::any_of(host->engine().networks(), is_of_another);
+  });
 }
 
 int64_t Quiet::Running(const std::string& app, const std::string& service,

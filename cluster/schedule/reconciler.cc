@@ -100,7 +100,7 @@ Decision RunApplication(const model::AppId& app, const model::AppView& view,
   if (ports.depends_on_others) placement.CountQuestion();
 
   const SlotTable table = SortIntoSlots(app, view, plan, rollout.status(), tasks, placement);
-  rollout.Observe(table);
+  rollout.Observe(table, cluster);
   Placer placer(app, cluster, placement, plan, rollout.status(), now);
   placer.ChooseSharedHost(tasks, rollout.status());
   ReplicasResult replicas = ReconcileReplicas(

@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "cluster/model/host_health.h"
 #include "cluster/schedule/misplaced.h"
 #include "cluster/schedule/release_changes.h"
 #include "cluster/schedule/rollback.h"
@@ -52,6 +53,13 @@ bool HasTaskOf(int64_t release, const ServiceSlots& service) {
   };
   return absl::c_any_of(service.slots,
                         [&](const Slot& slot) { return absl::c_any_of(slot.tasks, belongs); });
+}
+
+bool IsBroken(const model::ClusterView& cluster, const std::string& host) {
+  const auto found = cluster.hosts().find(host);
+  return found != cluster.hosts().end() &&
+         absl::c_any_of(model::OwnProblemsOf(found->second),
+                        [](const auto& problem) { return problem.BlocksNewContainers(); });
 }
 
 }  // namespace
@@ -115,7 +123,7 @@ void Rollout::SetStep(Step step, const std::string& message) {
   status_.message = message;
 }
 
-void Rollout::Observe(const SlotTable& table) {
+void Rollout::Observe(const SlotTable& table, const model::ClusterView& cluster) {
   for (const auto& [name, service] : table.services) {
     // If a host has both a refused and a ready container, the last one by id counts.
     std::map<model::TaskId, bool> refusals;
@@ -125,6 +133,8 @@ void Rollout::Observe(const SlotTable& table) {
       }
     }
     std::set<std::string>& hosts = status_.refused[name];
+    // The fault of a broken host may have caused its refusal, so it is tried again once it works.
+    std::erase_if(hosts, [&cluster](const std::string& host) { return IsBroken(cluster, host); });
     for (const auto& [task, refused] : refusals) {
       if (refused) hosts.insert(task.host);
       if (!refused) hosts.erase(task.host);

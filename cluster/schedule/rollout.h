@@ -34,7 +34,7 @@ class Rollout {
   const model::Release* good_release() const;
 
   // Records which hosts have refused or accepted current containers, and what a rollback must keep.
-  void Observe(const SlotTable& table);
+  void Observe(const SlotTable& table, const model::ClusterView& cluster);
   const std::set<std::string>& HostsThatRefused(const std::string& service) const;
 
   // Moves to the next step. `failures` has the first failure of each service that has one.

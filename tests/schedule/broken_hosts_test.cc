@@ -5,6 +5,8 @@
 namespace keelson::testing {
 namespace {
 
+using ::testing::AllOf;
+using ::testing::Contains;
 using ::testing::Each;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
@@ -37,6 +39,18 @@ class BrokenHostsTest : public DataFixture {
   }
   void FillDisk(const std::string& host) {
     cluster_.ChangeHost(host, [](model::HostInfo& info) { info.conditions.disk = kBrief; });
+  }
+  // Returns the host of the task that had no status yet.
+  std::string RefuseNewTask() {
+    for (const auto& [id, task] : cluster_.view().tasks()) {
+      if (!task.allocation || task.status) continue;
+      const model::TaskId refused = id;
+      cluster_.Say(refused,
+                   {.phase = model::Phase::kFailed, .health = model::Health::kRefusedRepeatedly});
+      return refused.host;
+    }
+    ADD_FAILURE() << "no task is new";
+    return "";
   }
   void FailProbesOf(const std::set<std::string>& targets, const model::Condition& failure) {
     for (const std::string from : {"h1", "h2", "h3"}) {
@@ -79,6 +93,32 @@ TEST_F(BrokenHostsTest, ATaskWithoutAContainerLeavesAHostWhoseDiskFillsUp) {
   FillDisk(first);
   cluster_.Step();
   EXPECT_THAT(cluster_.HostsOf("web"), ::testing::Contains(Ne(first)));
+}
+
+TEST_F(BrokenHostsTest, AHostThatRefusedAContainerOnAFullDiskIsTriedAgainOnceItHasRoom) {
+  Up(Service("web", ""));
+  cluster_.Lose(HostOf("web"));
+  cluster_.Step();
+  const std::string full = RefuseNewTask();
+  FillDisk(full);
+  cluster_.Step();
+  ASSERT_NE(RefuseNewTask(), full);
+  cluster_.Settle();
+
+  cluster_.ChangeHost(full, [](model::HostInfo& info) { info.conditions.disk = {}; });
+  cluster_.Settle();
+  EXPECT_THAT(cluster_.HostsOf("web"), Contains(full));
+}
+
+TEST_F(BrokenHostsTest, ATaskThatAllHealthyHostsHaveRefusedStaysWhereItIs) {
+  Up(Service("web", ""));
+  cluster_.Lose(HostOf("web"));
+  cluster_.Step();
+  const std::string first = RefuseNewTask();
+  cluster_.Step();
+  const std::string last = RefuseNewTask();
+  cluster_.Settle();
+  EXPECT_THAT(cluster_.HostsOf("web"), AllOf(Contains(last), Each(Ne(first))));
 }
 
 TEST_F(BrokenHostsTest, AnUpdateLeavesTheDatabaseOnAFullDiskRunning) {

@@ -95,9 +95,9 @@ std::string Quiet::TroubleOf(const model::AppId& id, const model::AppView& view)
     if (running == count) continue;
     // An unchanged service that the hosts refuse fails no release, but the status must name it.
     if (running < count && status.failing.contains(name) && status.refused.contains(name)) continue;
-    // The rollout has ended earlier. ProblemRules demands that the outage is reported.
-    if (running == 0 && count > 0 && !spec->networks.empty() && OthersHoldSubnetEverywhere(app))
-      continue;
+    // No host can run such a service. ProblemRules demands that its outage is reported.
+    const bool needs_subnet = spec->networks.contains(app + "_lan");
+    if (running == 0 && needs_subnet && OthersHoldSubnetEverywhere(app)) continue;
     return absl::StrCat(is, "; of ", name, " run ", running, " containers, not ", count);
   }
   return "";

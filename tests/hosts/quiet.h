@@ -19,7 +19,7 @@ class Quiet {
  private:
   std::string TroubleOf(const model::AppId& id, const model::AppView& view) const;
   std::string TroubleOf(const SimHost& host) const;
-  // All applications with a network ask for the same subnet, which a host can have only once.
+  // The networks named APP_lan all ask for the same subnet, which a host can have only once.
   bool OthersHoldSubnetEverywhere(const std::string& app) const;
   // Containers of a service that run, of that image.
   int64_t Running(const std::string& app, const std::string& service,

@@ -320,6 +320,11 @@ Background Host::Settle() {
   KEELSON_AWAIT(loop_.Sleep(kSchedulerHasAdopted));
   --settling_;
   OnViewChanged();
+  while (!is_settling()) {  // Otherwise the call for a later restore takes over.
+    KEELSON_AWAIT_RESULT(saved, desired_.Flush());
+    if (saved.ok() && !is_settling()) co_return ledger_.OnRestoreSaved();
+    KEELSON_AWAIT(loop_.Sleep(absl::Seconds(1)));
+  }
 }
 
 void Host::OnEnginePolled() {

@@ -115,7 +115,8 @@ struct RolloutStatus {
   std::vector<Waiting> waiting = {};
   Millis since = 0;        // The start of this step.
   std::string stuck = {};  // During a rollback: why `good` fails, too.
-  // By service: the hosts that refused a container of it. Cleared once all containers run.
+  // By service: the hosts that refused a container of it. Cleared once all containers run. A host
+  // that is broken is left out, so that it is tried again once it works.
   std::map<std::string, std::set<std::string>> refused = {};
   // For each of the desired state's `new_volumes`: the generation that may be given up, or kSpent.
   static constexpr int64_t kSpent = -1;

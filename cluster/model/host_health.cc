@@ -70,6 +70,11 @@ std::vector<HostProblem> OwnProblemsOf(const HostView& host) {
   return problems;
 }
 
+bool IsBroken(const HostView& host) {
+  return absl::c_any_of(OwnProblemsOf(host),
+                        [](const HostProblem& problem) { return problem.BlocksNewContainers(); });
+}
+
 std::vector<HostProblem> ProblemsOf(const ClusterView& view, const std::string& host) {
   const HostConditions* const conditions = ConditionsIfLive(view.hosts(), host);
   if (conditions == nullptr) return {};

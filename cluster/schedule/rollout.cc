@@ -55,13 +55,6 @@ bool HasTaskOf(int64_t release, const ServiceSlots& service) {
                         [&](const Slot& slot) { return absl::c_any_of(slot.tasks, belongs); });
 }
 
-bool IsBroken(const model::ClusterView& cluster, const std::string& host) {
-  const auto found = cluster.hosts().find(host);
-  return found != cluster.hosts().end() &&
-         absl::c_any_of(model::OwnProblemsOf(found->second),
-                        [](const auto& problem) { return problem.BlocksNewContainers(); });
-}
-
 }  // namespace
 
 Rollout::Rollout(const model::AppId& app, const model::AppView& view, const VolumeIndex& volumes,
@@ -134,7 +127,9 @@ void Rollout::Observe(const SlotTable& table, const model::ClusterView& cluster)
     }
     std::set<std::string>& hosts = status_.refused[name];
     // The fault of a broken host may have caused its refusal, so it is tried again once it works.
-    std::erase_if(hosts, [&cluster](const std::string& host) { return IsBroken(cluster, host); });
+    std::erase_if(hosts, [&all = cluster.hosts()](const std::string& host) {
+      return all.contains(host) && model::IsBroken(all.at(host));
+    });
     for (const auto& [task, refused] : refusals) {
       if (refused) hosts.insert(task.host);
       if (!refused) hosts.erase(task.host);

@@ -78,6 +78,10 @@ bool RestoreGuard::Follow(const model::ClusterView& view, model::ChangeLog::Mark
   return Update(view, /*restored=*/false, now);
 }
 
+void RestoreGuard::RevertReports(const Hosts& earlier) {
+  for (auto& [name, since] : peers) since = earlier.contains(name) ? earlier.at(name) : 0;
+}
+
 std::vector<std::string> RestoreGuard::Unregistered() const {
   std::vector<std::string> names;
   for (const auto& [name, since] : awaited) {

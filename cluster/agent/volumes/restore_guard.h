@@ -27,6 +27,9 @@ struct RestoreGuard {
   // `mark`, unless it awaits some.
   bool Follow(const model::ClusterView& view, model::ChangeLog::Mark* mark, model::Millis now);
 
+  // Takes back what the peers have reported since they were `earlier`.
+  void RevertReports(const Hosts& earlier);
+
   // The awaited hosts that the store does not know. The host publishes them, because another host
   // may never have heard of them.
   std::vector<std::string> Unregistered() const;

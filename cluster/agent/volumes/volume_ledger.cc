@@ -47,7 +47,7 @@ VolumeLedger::VolumeLedger(const Parts& parts, Options options)
       file_(parts.loop, parts.workers, parts.disk,
             {.path = options_.path,
              .even_if_full = true,
-             .encode = [this] { return model::EncodeText(state_); },
+             .encode = [this] { return Encode(); },
              .failed =
                  [this](const absl::Status& error) {
                    options_.log.Warn("can't save the list of volumes", error);
@@ -67,6 +67,15 @@ void VolumeLedger::Load() {
   state_ = *std::move(loaded);
   // The machine may have left one cluster, and joined another under a new name.
   if (state_.host != host()) state_ = {.host = host()};
+}
+
+// An agent that restarts before it has saved the store's new epoch notices the same restore again.
+// It must not await reports that are newer than those after the restore, since none will come.
+std::string VolumeLedger::Encode() const {
+  if (!peers_before_restore_) return model::EncodeText(state_);
+  LedgerState saved = state_;
+  saved.restore.RevertReports(*peers_before_restore_);
+  return model::EncodeText(saved);
 }
 
 void VolumeLedger::CopyTo(model::HostInfo& info) const {
@@ -352,6 +361,7 @@ std::optional<std::string> VolumeLedger::AwaitedHost() {
 
 void VolumeLedger::OnViewChanged(bool restored) {
   if (restored) {
+    peers_before_restore_ = state_.restore.peers;
     // The former store may have accepted the proposal of a host that has not reported yet.
     const LedgerState before = state_;
     std::erase_if(state_.volume_records,
@@ -366,6 +376,11 @@ void VolumeLedger::OnViewChanged(bool restored) {
   }
   FollowRecords();
   WakeWaiters();
+}
+
+void VolumeLedger::OnRestoreSaved() {
+  peers_before_restore_.reset();
+  file_.MarkChanged();
 }
 
 void VolumeLedger::WakeWaiters() {

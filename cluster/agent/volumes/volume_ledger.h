@@ -89,6 +89,8 @@ class VolumeLedger {
 
   // Call it when the view has changed.
   void OnViewChanged(bool restored);
+  // Call it once a restarted agent would no longer notice the last restore.
+  void OnRestoreSaved();
   // Returns a host that has not reported its volumes since the store was restored.
   std::optional<std::string> AwaitedHost();
   bool awaits_hosts() const { return !state_.restore.awaited.empty(); }
@@ -100,6 +102,7 @@ class VolumeLedger {
 
  private:
   void Load();
+  std::string Encode() const;
   void Put(const std::string& name, model::Volume volume);
   model::Volume NextGeneration(const model::Allocation& allocation,
                                const model::DataMount& mount) const;
@@ -121,6 +124,7 @@ class VolumeLedger {
   const Parts parts_;
   const Options options_;
   LedgerState state_;
+  std::optional<RestoreGuard::Hosts> peers_before_restore_;  // until OnRestoreSaved
   FindMirror find_mirror_;
   uint64_t changes_ = 0;
   std::vector<client::Promise<Done>>

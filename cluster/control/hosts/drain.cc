@@ -25,10 +25,7 @@ DrainProgress ProgressOfDrain(const model::ClusterView& view, const std::string&
 Future<DrainStart> DrainHost(const Context& context, std::string host, Force force) {
   KEELSON_AWAIT_VALUE(view, ReadCluster(context));
   const bool has_other_host = absl::c_any_of(view.hosts(), [&host](const auto& other) {
-    const bool is_broken =
-        absl::c_any_of(model::OwnProblemsOf(other.second),
-                       [](const auto& problem) { return problem.BlocksNewContainers(); });
-    return other.first != host && other.second.live && !is_broken &&
+    return other.first != host && other.second.live && !model::IsBroken(other.second) &&
            other.second.settings.availability == model::Availability::kActive;
   });
   if (!has_other_host && force == Force::kNo) co_return DrainStart::kRefusedLastHost;

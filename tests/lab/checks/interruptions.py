@@ -1,5 +1,6 @@
 """A command that is interrupted while it waits does not report success."""
 
+import select
 import signal
 import subprocess
 from collections.abc import Callable
@@ -20,12 +21,13 @@ RELUCTANT = """
 """
 
 
-def interrupt(lab: Lab, line: str, has_begun: Callable[[], object], code: int) -> None:
-    """Sends Ctrl-C to `kvctl LINE` once its change is under way."""
+def interrupt(lab: Lab, line: str, has_begun: Callable[[], object] | None, code: int) -> None:
+    """Sends Ctrl-C to `kvctl LINE` once its change is under way, or else once it has printed its progress."""
     process = subprocess.Popen(lab.user.inside("env", "--default-signal=INT", "kvctl", *line.split()),
                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    is_waiting = has_begun or (lambda: select.select([process.stdout], [], [], 0)[0])
     try:
-        wait_until(f"`{line}` has begun", lambda: process.poll() is not None or has_begun(), 60)
+        wait_until(f"`{line}` has begun", lambda: process.poll() is not None or is_waiting(), 60)
     finally:
         process.send_signal(signal.SIGINT)
     output = process.communicate(timeout=60)[0]
@@ -58,7 +60,8 @@ def deploy_on_first_host(lab: Lab) -> Project:
 def interrupted_waits_fail(lab: Lab, _: int) -> str:
     project = deploy_on_first_host(lab)
     interrupt(lab, "rebalance", lambda: any("state" in one and one["host"] != "h1" for one in project.containers()), 5)
-    interrupt(lab, "node drain h1 --wait", lambda: "drain" in lab.kvctl("node", "ls").stdout, 5)
+    interrupt(lab, "node drain h1 --wait", None, 5)  # The host is drained well before the command waits.
+    require("drain" in lab.kvctl("node", "ls").stdout, "the drain has ended with its command")
     interrupt(lab, "compose -p reluctant down", lambda: project.status()["rollout"]["step"] == "stopped", 130)
     interrupt(lab, "down -p reluctant", lambda: not project.containers(), 5)
     wait_until("the containers are gone", lambda: kill_containers(lab), 30)

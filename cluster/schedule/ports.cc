@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/schedule/mutants.h"
+#include "cluster/schedule/rollback.h"
 
 namespace keelson::schedule {
 namespace {
@@ -42,6 +43,13 @@ bool IsAllocated(const model::AppId& app, const model::ClusterView& cluster,
     }
   }
   return false;
+}
+
+// The release that a rollback has put together counts as good before it has run. It may take a
+// service from an old release, whose port the application has given up since.
+bool MayShare(const model::AppId& app, const model::ClusterView& cluster, const ClusterPort& port,
+              const model::Release& active, const model::Release* good) {
+  return good == &active && (active.by != kAuthorOfMixtures || IsAllocated(app, cluster, port));
 }
 
 Decision ReleaseAllBut(const model::AppId& app, const model::ClusterView& cluster,
@@ -89,7 +97,7 @@ PortsResult ReconcilePorts(const model::AppId& app, const model::ClusterView& cl
       rival =
           FindOverlap(kept, port, [&entry](const PortClaim& own) { return own != entry.second; });
     }
-    if (rival != nullptr && good != &active && !kMutantPortsAreShared) {
+    if (rival != nullptr && !MayShare(app, cluster, port, active, good) && !kMutantPortsAreShared) {
       result.conflicts.try_emplace(
           claim.service,
           absl::StrCat("port ", port.id.ToString(), " is already published by ", rival->app.str(),

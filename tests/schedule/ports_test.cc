@@ -1,4 +1,7 @@
 // A port of the whole cluster has one owner.
+#include "cluster/schedule/ports.h"
+
+#include "cluster/schedule/rollback.h"
 #include "tests/schedule/data_fixture.h"
 
 namespace keelson {
@@ -69,6 +72,19 @@ TEST_F(PortsTest, AnApplicationThatSharedAPortUnderAnEarlierVersionStillFailsOve
   const std::string home = HostOf("site");
   Lose(home);
   EXPECT_THAT(HostOf("site"), ::testing::AllOf(::testing::Ne(home), ::testing::StartsWith("h")));
+}
+
+TEST_F(PortsTest, ARollbackDoesNotReturnToAPortThatAnotherApplicationHasTakenSince) {
+  const model::AppId shop("shop");
+  Up(Site("site", 80));
+  model::Release mixture = cluster_.view().apps().at(shop).releases.rbegin()->second;
+  mixture.by = schedule::kAuthorOfMixtures;
+  Up(Site("site", 81));
+  cluster_.Up("blog", "{" + Site("blog", 80) + "}");
+  cluster_.Settle();
+  schedule::PortOwners owners(cluster_.view());
+  auto result = schedule::ReconcilePorts(shop, cluster_.view(), mixture, &mixture, owners);
+  EXPECT_THAT(result.conflicts["site"], HasSubstr("80/tcp is already published by blog/blog"));
 }
 
 }  // namespace

@@ -8,7 +8,6 @@
 #include "base/try.h"
 #include "cluster/ingress/canaries.h"
 #include "cluster/ingress/host_plan.h"
-#include "cluster/ingress/renewals.h"
 #include "cluster/ingress/routes.h"
 #include "cluster/model/codec.h"
 #include "cluster/targets/definition.h"
@@ -41,7 +40,7 @@ bool ProxiesHave(const model::ClusterView& view, int64_t revision) {
 }  // namespace
 
 agent::Background Leader::Reconcile(const agent::Leadership& leader) {
-  for (const std::string& name : DueCertificates(context_.view(), context_.now())) {
+  for (const std::string& name : DueCertificates(context_.view(), context_.now(), tried_)) {
     if (attempts_.size() < kMaxAttempts && attempts_.insert(name).second)
       scope_.Spawn(RunAttempt(name, leader));
   }
@@ -52,6 +51,7 @@ agent::Background Leader::Reconcile(const agent::Leadership& leader) {
   }
   for (const std::string& name : UselessCertificates(context_.view(), context_.now())) {
     writes.push_back(Replacement<model::Certificate>(context_, name, std::nullopt));
+    tried_.erase(name);
   }
   KEELSON_AWAIT_RESULT(routes, WriteRoutes(leader));
   for (const client::Txn& txn : writes) KEELSON_AWAIT(leader.Commit(txn));
@@ -155,6 +155,7 @@ agent::Background Leader::RunAttempt(std::string name, agent::Leadership leader)
   constexpr int kMaxPolls = 100;
   const bool is_private = model::IsPrivateName(name);
   Attempt attempt = AttemptFor(name, leader);
+  tried_[name] = CredentialsRevision(context_.view());
   const std::optional<std::string> former_error = attempt.record.error;
   KEELSON_AWAIT_RESULT(
       issuer, FindIssuer(is_private ? model::Issuer::kCluster : model::Issuer::kAcme, leader));
@@ -178,7 +179,10 @@ agent::Background Leader::RunAttempt(std::string name, agent::Leadership leader)
     const auto record = [attempt, status] { return RecordFailure(attempt, status); };
     KEELSON_AWAIT(workers_.Run(record));
   }
-  if (status.ok()) context_.log.Info("obtained a certificate", JsonObject().Text("name", name));
+  if (status.ok()) {
+    tried_.erase(name);
+    context_.log.Info("obtained a certificate", JsonObject().Text("name", name));
+  }
   const bool is_news =
       !status.ok() && !absl::IsAborted(status) && former_error != std::string(status.message());
   if (is_news)

@@ -8,6 +8,7 @@
 #include "cluster/agent/leader/duty.h"
 #include "cluster/drivers/engine/workers.h"
 #include "cluster/ingress/order.h"
+#include "cluster/ingress/renewals.h"
 
 namespace keelson::ingress {
 
@@ -36,6 +37,7 @@ class Leader {
   const agent::LeaderContext context_;
   engine::Workers workers_;  // Its own, because an order takes long.
   std::set<std::string> attempts_;
+  TriedCredentials tried_;  // Only for attempts that are under way or have failed.
   bool is_asking_ = false;
   std::map<std::string, model::Millis> next_advice_;  // When to ask the CA about a name again.
   agent::Scope scope_;

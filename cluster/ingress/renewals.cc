@@ -40,7 +40,8 @@ std::set<std::string> WantedCertificates(const model::ClusterView& view, model::
   return names;
 }
 
-// The revision of the newest setting, zone or binding, any of which may cure a failure.
+}  // namespace
+
 int64_t CredentialsRevision(const model::ClusterView& view) {
   int64_t newest = view.RevisionOf(model::KeyFor<model::IngressSetting>({}));
   for (const auto& [key, zone] : view.records().Of<model::DnsZone>())
@@ -51,8 +52,6 @@ int64_t CredentialsRevision(const model::ClusterView& view) {
   }
   return newest;
 }
-
-}  // namespace
 
 model::IngressSetting SettingForRenewal(model::IngressSetting setting, const Certificate& record,
                                         model::Millis now) {
@@ -72,7 +71,8 @@ bool StaysWithItsCa(const Certificate& record, const std::string& acme_url, mode
          !absl::StrContains(record.acme_url, "staging");
 }
 
-std::vector<std::string> DueCertificates(const model::ClusterView& view, model::Millis now) {
+std::vector<std::string> DueCertificates(const model::ClusterView& view, model::Millis now,
+                                         const TriedCredentials& tried) {
   const model::IngressSetting setting = IngressSettingOf(view);
   const int64_t credentials = CredentialsRevision(view);
   std::multimap<model::Millis, std::string> due;
@@ -86,8 +86,10 @@ std::vector<std::string> DueCertificates(const model::ClusterView& view, model::
     const std::string server = SettingForRenewal(setting, *stored, now).acme_url;
     const bool needed = stored->renew || stored->error || now >= stored->renews() ||
                         (by_acme && stored->acme_url != server);
-    const bool may_succeed_now = by_acme && (stored->order_server != server ||
-                                             (stored->error && view.RevisionOf(key) < credentials));
+    const int64_t failed_with = tried.contains(name) ? tried.at(name) : view.RevisionOf(key);
+    const bool may_succeed_now =
+        by_acme && (stored->order_server != server ||
+                    (stored->error && std::min(failed_with, view.RevisionOf(key)) < credentials));
     if (needed && (now >= stored->retry_at || may_succeed_now)) due.emplace(stored->retry_at, name);
   }
   std::vector<std::string> names;

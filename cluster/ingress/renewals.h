@@ -1,6 +1,8 @@
 // Decides which certificates are ordered, and when. These functions have no effect.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -17,8 +19,16 @@ bool StaysWithItsCa(const model::Certificate& record, const std::string& acme_ur
 model::IngressSetting SettingForRenewal(model::IngressSetting setting,
                                         const model::Certificate& record, model::Millis now);
 
+// The revision of the newest setting, zone or binding, any of which may cure a failure.
+int64_t CredentialsRevision(const model::ClusterView& view);
+
+// By name: the CredentialsRevision at the start of its last attempt. The record's own revision
+// misses a change that a user has made during the attempt.
+using TriedCredentials = std::map<std::string, int64_t>;
+
 // The names that need an attempt now. The one that has waited longest comes first.
-std::vector<std::string> DueCertificates(const model::ClusterView& view, model::Millis now);
+std::vector<std::string> DueCertificates(const model::ClusterView& view, model::Millis now,
+                                         const TriedCredentials& tried = {});
 
 // The certificates whose CA may want them renewed earlier than planned.
 std::vector<std::string> AdvisableCertificates(const model::ClusterView& view, model::Millis now);

@@ -67,6 +67,17 @@ TEST_F(RenewalsTest, TheCertificateOfAStagingServerIsReplacedAtOnce) {
   EXPECT_THAT(DueOn(1), ElementsAre(kHost));
 }
 
+TEST_F(RenewalsTest, AnAttemptIsRepeatedAtOnceIfTheCredentialsHaveChangedWhileItFailed) {
+  ingress::TriedCredentials tried{{kHost, ingress::CredentialsRevision(view_)}};
+  view_.Store({}, model::IngressSetting());
+  issued_.error = "the CA wants a binding";
+  issued_.retry_at = 2 * kDay;
+  view_.Store({kHost}, issued_);
+  EXPECT_THAT(ingress::DueCertificates(view_, kDay, tried), ElementsAre(kHost));
+  tried[kHost] = ingress::CredentialsRevision(view_);
+  EXPECT_THAT(ingress::DueCertificates(view_, kDay, tried), IsEmpty());
+}
+
 TEST_F(RenewalsTest, TheCaMayAdvanceARenewalButHardlyDelayIt) {
   issued_.advised = 10 * kDay;
   view_.Store({kHost}, issued_);

@@ -39,7 +39,7 @@ std::vector<HostProblem> OwnProblemsOf(const HostView& host);
 // Whether one of these problems blocks new containers.
 bool IsBroken(const HostView& host);
 
-// The same as OwnProblemsOf, followed by one kPeer for each peer that does not respond and is not isolated.
+// OwnProblemsOf, followed by one kPeer for each peer that does not respond and is not isolated.
 std::vector<HostProblem> ProblemsOf(const ClusterView& view, const std::string& host);
 
 // Whether the host should be able to open the port. A port that is published at one address is

@@ -25,7 +25,9 @@ def interrupt(lab: Lab, line: str, has_begun: Callable[[], object] | None, code:
     """Sends Ctrl-C to `kvctl LINE` once its change is under way, or else once it has printed its progress."""
     process = subprocess.Popen(lab.user.inside("env", "--default-signal=INT", "kvctl", *line.split()),
                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    is_waiting = has_begun or (lambda: select.select([process.stdout], [], [], 0)[0])
+    pipe = process.stdout
+    assert pipe is not None
+    is_waiting = has_begun or (lambda: select.select([pipe], [], [], 0)[0])
     try:
         wait_until(f"`{line}` has begun", lambda: process.poll() is not None or is_waiting(), 60)
     finally:

@@ -40,7 +40,8 @@ struct PortsResult {
 
 // Claims the ports of `active`, and gives up those that neither it nor `good` publishes. `good` is
 // the last release that was ready, or null. It has no conflicts, so that applications which shared
-// a port under an earlier version keep running until they change.
+// a port under an earlier version keep running until they change. If a rollback has put `good`
+// together, that holds only for the ports that a container of the application has.
 PortsResult ReconcilePorts(const model::AppId& app, const model::ClusterView& cluster,
                            const model::Release& active, const model::Release* good,
                            PortOwners& owners);

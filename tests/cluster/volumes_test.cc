@@ -132,6 +132,23 @@ TEST_F(AgentVolumesTest, TheOutdatedCopyOfAnEphemeralVolumeIsDeleted) {
   EXPECT_NE(engine_.volumes().at("rows").TextOf("CreatedAt"), first);
 }
 
+TEST_F(AgentVolumesTest, ANewVolumeDoesNotBeginOnAnOutdatedCopyThatTheSchedulerHasMissed) {
+  Want({Rows("a", 7)});
+  Clear();
+  Record("h2", 8);
+  Want({Rows("b", 9, 8)});
+  EXPECT_EQ(engine_.size(), 0u);
+  EXPECT_THAT(states_["b"].message, HasSubstr("kvctl volume rm rows --host h1"));
+}
+
+TEST_F(AgentVolumesTest, TheVolumeOfAnInterruptedAttemptIsNotTakenForAnOutdatedCopy) {
+  Record("h2", 8);
+  engine_.TimeOutNext("/volumes/create");
+  Want({Rows("a", 9, 8)});
+  Run(absl::Seconds(30));
+  EXPECT_TRUE(states_["a"].running);
+}
+
 TEST_F(AgentVolumesTest, AnotherApplicationCannotReplaceAVolumeAsEphemeral) {
   Want({Rows("a", 7)});
   const std::string first = engine_.volumes().at("rows").TextOf("CreatedAt");

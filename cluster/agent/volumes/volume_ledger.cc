@@ -175,7 +175,7 @@ Volume VolumeLedger::NextGeneration(const model::Allocation& allocation,
           .path = mount.path,
           .generation = pending.value_or(std::max(allocation.since, unused)),
           .adopted = !pending,
-          .mirror = find_mirror_ ? find_mirror_(mount.name) : std::nullopt,
+          .mirror = MirrorOf(mount.name),
           .hostnames = former.hostnames};
 }
 

@@ -57,6 +57,11 @@ class VolumeLedger {
   // Returns the generation of `name` that `allocation` is to begin, unless that has happened.
   std::optional<int64_t> PendingOf(const model::Allocation& allocation,
                                    const std::string& name) const;
+  // Whether this host's entry says that another host has the valid copy, or has removed it.
+  bool MarksAsOutdated(const std::string& name) const {
+    const auto own = state_.volume_records.find(name);
+    return own != state_.volume_records.end() && own->second.host != host();
+  }
   // The paths of the host that containers have written to, by the names of their volumes.
   std::map<std::string, std::string> HostPaths() const;
   // Whether the host path `name`, which lies on the file system at `mount_point`, is the one that
@@ -71,6 +76,9 @@ class VolumeLedger {
   // `find` returns the mirror that holds this host's volume of a name, if any does.
   using FindMirror = std::function<std::optional<std::string>(const std::string& name)>;
   void SetFindMirror(FindMirror find) { find_mirror_ = std::move(find); }
+  std::optional<std::string> MirrorOf(const std::string& name) const {
+    return find_mirror_ ? find_mirror_(name) : std::nullopt;
+  }
   // Notes that an existing container uses `mount`.
   void Adopt(const model::Allocation& allocation, const model::DataMount& mount);
   // Notes the host name under which `slot` uses `name`, if this host has the valid copy.

@@ -18,9 +18,26 @@ namespace {
 using model::DataKind;
 using model::DataMount;
 
+// Of a volume that replaces the data of another host: the generation that it was created for.
+constexpr char kGenerationLabel[] = "keelson.generation";
+
+// Returns the value of that label, if the allocation is to begin such a generation of `name`.
+std::optional<std::string> ReplacingGenerationOf(const model::Allocation& allocation,
+                                                 const std::string& name,
+                                                 const VolumeLedger& ledger) {
+  const std::optional<int64_t> pending = ledger.PendingOf(allocation, name);
+  const std::optional<model::Volume> known = ledger.Known(name);
+  if (!pending || !known || known->removed || known->host == ledger.host()) return std::nullopt;
+  return absl::StrCat(*pending);
+}
+
 // The engine names its own anonymous volumes so. A host may have thousands of them.
 bool IsRandomName(const std::string& name) {
   return name.size() == 64 && std::all_of(name.begin(), name.end(), absl::ascii_isxdigit);
+}
+
+bool IsInEngine(const DataMount& mount) {
+  return mount.kind == DataKind::kNamedVolume || mount.kind == DataKind::kAnonymousVolume;
 }
 
 std::string DigestOfOptions(const engine::Volume& volume) {
@@ -130,8 +147,7 @@ client::Future<bool> Volumes::Exists(const DataMount& mount) {
 }
 
 client::Future<Done> Volumes::Delete(const DataMount& mount) {
-  KEELSON_CHECK(mount.ephemeral && (mount.kind == DataKind::kNamedVolume ||
-                                    mount.kind == DataKind::kAnonymousVolume),
+  KEELSON_CHECK(mount.ephemeral && IsInEngine(mount),
                 "an agent deletes only ephemeral volumes of the engine by itself");
   if (trash_ != nullptr) return trash_->Discard(mount.name, Trash::Cause::kEphemeral, mount.name);
   return parts_.link.Run(engine::RemoveVolume(mount.name));
@@ -151,6 +167,19 @@ client::Future<Done> Volumes::CheckBoundDirectory(const model::Allocation& alloc
   co_return absl::FailedPreconditionError(absl::StrCat(
       "the data of ", name, " is not at ", directories.at(name),
       "; mount its disk. If you have moved the files off that disk, give the volume a new `name`"));
+}
+
+// The scheduler avoids a host with an outdated copy, but misses one on a disk that was not mounted.
+client::Future<Done> Volumes::CheckNotOutdated(const model::Allocation& allocation,
+                                               const DataMount& mount) {
+  const auto generation = ReplacingGenerationOf(allocation, mount.name, parts_.ledger);
+  if (!generation || !IsInEngine(mount) || mount.external || parts_.ledger.MirrorOf(mount.name))
+    co_return Done();
+  KEELSON_AWAIT_VALUE(volume, parts_.link.Run(engine::InspectVolume(mount.name)));
+  if (volume.labels[kGenerationLabel] == *generation) co_return Done();
+  co_return absl::FailedPreconditionError(
+      absl::StrCat("this host has an outdated copy of ", mount.name, ", which `kvctl volume rm ",
+                   mount.name, " --host ", parts_.ledger.host(), "` removes"));
 }
 
 absl::Status Volumes::MayBegin(const std::string& name) {
@@ -184,6 +213,7 @@ client::Future<Done> Volumes::CheckOne(const model::Allocation& allocation, cons
     }
     if (const absl::Status allowed = MayBegin(mount.name); !allowed.ok()) co_return allowed;
     if (pending && known && exists && mount.ephemeral) KEELSON_AWAIT_OK(Delete(mount));
+    if (exists && !mount.ephemeral) KEELSON_AWAIT_OK(CheckNotOutdated(allocation, mount));
     co_return Done();
   }
   if (known->host == parts_.ledger.host()) {
@@ -236,14 +266,15 @@ client::Future<Done> Volumes::CreateInEngine(const model::Allocation& allocation
                                              const Data& data) {
   model::VolumeSpecs volumes = allocation.volumes;
   for (const DataMount& mount : data) {
-    if (mount.kind == DataKind::kNamedVolume || mount.kind == DataKind::kAnonymousVolume)
-      volumes.try_emplace(mount.name);
+    if (IsInEngine(mount)) volumes.try_emplace(mount.name);
   }
   for (const auto& [name, volume] : volumes) {
     if (volume.external) continue;
     engine::VolumeOptions options{name, std::nullopt, volume.driver_opts, volume.labels};
     if (!volume.driver.empty()) options.driver = volume.driver;
     options.labels[engine::kProjectLabel] = allocation.app().str();
+    if (const auto generation = ReplacingGenerationOf(allocation, name, parts_.ledger))
+      options.labels[kGenerationLabel] = *generation;
     KEELSON_AWAIT_OK(parts_.link.Run(engine::CreateVolume(options)));
   }
   co_return Done();

@@ -93,6 +93,9 @@ class Volumes {
   client::Future<bool> Exists(const model::DataMount& mount);
   // FailedPrecondition if `driver_opts` bind the volume to a directory whose disk is not mounted.
   client::Future<Done> CheckBoundDirectory(const model::Allocation& allocation, std::string name);
+  // FailedPrecondition if a new generation would begin with the data of an earlier one.
+  client::Future<Done> CheckNotOutdated(const model::Allocation& allocation,
+                                        const model::DataMount& mount);
   absl::Status MayBegin(const std::string& name);
   client::Future<Done> CheckOne(const model::Allocation& allocation, const model::DataMount& mount,
                                 Purpose purpose);

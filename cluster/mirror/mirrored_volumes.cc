@@ -39,33 +39,17 @@ agent::Trash::Source TrashSourceOf(const std::string& mount_point, const std::st
   return source;
 }
 
-// Returns the record that makes the copy of `volume` in `mirror` an outdated one.
-std::optional<model::Volume> SupersedingRecord(const Context& context, const std::string& volume,
-                                               const std::string& mirror) {
-  std::optional<model::Volume> newest = model::NewestVolume(context.view(), volume);
-  if (newest && (newest->host == context.name() || newest->mirror == mirror)) newest.reset();
-  return newest;
-}
-
 }  // namespace
 
 MirroredVolumes::MirroredVolumes(const Context& context, const Replicas& replicas)
-    : context_(context), replicas_(replicas), aliases_(context) {
+    : context_(context),
+      replicas_(replicas),
+      aliases_(context),
+      outdated_(context, replicas, aliases_) {
   context.host.volumes().SetMirrorHooks(
       {.prepare = std::bind_front(&MirroredVolumes::Prepare, this)});
   context.host.volumes().trash()->SetMirrorRemover(std::bind_front(&MirroredVolumes::Remove, this));
   context.host.ledger().SetFindMirror(std::bind_front(&Aliases::MirrorOf, &aliases_));
-}
-
-Replica* MirroredVolumes::Mounted(const std::string& mirror) const {
-  const auto found = replicas_.find(mirror);
-  const bool is_open = found != replicas_.end() && found->second->contents() != nullptr;
-  return is_open ? found->second.get() : nullptr;
-}
-
-bool MirroredVolumes::Holds(const std::string& mirror, const std::string& volume) const {
-  const Replica* const replica = Mounted(mirror);
-  return replica != nullptr && replica->contents()->contains(volume);
 }
 
 Future<Done> MirroredVolumes::Prepare(const model::Allocation& allocation,
@@ -98,34 +82,9 @@ Future<Done> MirroredVolumes::PrepareExisting(const model::Allocation& allocatio
                      "`kvctl up --new-volume ", mount.name, "`"));
   }
   const Content content = Mounted(mirror)->contents()->at(mount.name);
-  KEELSON_AWAIT_OK(Uncover(mount.name, content.kind));
+  KEELSON_AWAIT_OK(outdated_.Uncover(mount.name, content.kind));
   KEELSON_AWAIT_RESULT(made, aliases_.Make(mount.name, mirror, content));
   co_return made;
-}
-
-bool MirroredVolumes::MayBeCovered(const std::string& volume) const {
-  if (aliases_.MirrorOf(volume) || context_.host.moves().Blocks(volume) ||
-      context_.host.ledger().AwaitedHost())
-    return false;
-  const std::optional<model::Volume> known = context_.host.ledger().Known(volume);
-  return known && !known->removed && known->host == context_.name() && known->mirror &&
-         Holds(*known->mirror, volume);
-}
-
-Future<Done> MirroredVolumes::Uncover(std::string volume, model::DataKind kind) {
-  // A second caller could remove the alias that the first one makes afterwards.
-  while (uncovering_.contains(volume)) KEELSON_AWAIT(context_.loop().Sleep(absl::Milliseconds(20)));
-  if (!MayBeCovered(volume)) co_return Done();
-  uncovering_.insert(volume);
-  KEELSON_AWAIT_RESULT(found, aliases_.Inspect(volume, kind));
-  absl::Status status = found.status();
-  if (found.ok() && *found == Aliases::Found::kPlainVolume && MayBeCovered(volume)) {
-    KEELSON_AWAIT_RESULT(discarded, context_.host.volumes().trash()->DiscardPlain(volume));
-    status = discarded.status();
-  }
-  uncovering_.erase(volume);
-  if (status.ok()) co_return Done();
-  co_return status;
 }
 
 Future<Done> MirroredVolumes::PrepareNew(const model::Allocation& allocation,
@@ -133,6 +92,7 @@ Future<Done> MirroredVolumes::PrepareNew(const model::Allocation& allocation,
   KEELSON_AWAIT_VALUE(found, aliases_.Inspect(mount.name, mount.kind));
   if (found == Aliases::Found::kPlainVolume) co_return Done();
   if (const std::optional<std::string> former = aliases_.MirrorOf(mount.name)) {
+    KEELSON_AWAIT_OK(outdated_.SetAsideIfSuperseded(mount.name, *former));
     if (Holds(*former, mount.name)) {
       KEELSON_AWAIT_RESULT(prepared, PrepareExisting(allocation, mount, *former));
       co_return prepared;
@@ -146,16 +106,7 @@ Future<Done> MirroredVolumes::PrepareNew(const model::Allocation& allocation,
   KEELSON_AWAIT_RESULT(mirror, AwaitMount(allocation, mount.name, std::nullopt));
   wanted_.erase(wish);
   if (!mirror.ok()) co_return mirror.status();
-  if (Holds(*mirror, mount.name) && SupersedingRecord(context_, mount.name, *mirror)) {
-    // An interrupted removal has left old files without an alias. An empty directory is a new one.
-    const auto list = [disk = &context_.disk,
-                       path = DataPath(context_.MountPointOf(*mirror), mount.name)] {
-      return absl::StatusOr<bool>(!disk->List(path).empty());
-    };
-    KEELSON_AWAIT_VALUE(has_files, context_.workers.Run(list));
-    if (has_files && Holds(*mirror, mount.name) && !aliases_.MirrorOf(mount.name))
-      KEELSON_AWAIT_OK(Mounted(*mirror)->SetAside(mount.name));
-  }
+  KEELSON_AWAIT_OK(outdated_.SetAsideIfSuperseded(mount.name, *mirror));
   if (Mounted(*mirror) == nullptr) co_return absl::AbortedError("its mirror is no longer mounted");
   Content content{.kind = mount.kind};
   if (allocation.volumes.contains(mount.name))
@@ -242,20 +193,13 @@ Future<Done> MirroredVolumes::Remove(std::string volume, agent::Trash::Taker tak
   co_return Done();
 }
 
-bool MirroredVolumes::IsPreparing(const std::optional<model::AppId>& app) const {
-  return absl::c_any_of(context_.host.statuses(), [&app](const auto& entry) {
-    const model::TaskStatus& status = entry.second;
-    return status.phase == model::Phase::kPreparing &&
-           (!app || (status.slot && status.slot->app() == app));
-  });
-}
-
 bool MirroredVolumes::IsObsolete(const std::string& volume, const std::string& mirror) const {
   const auto replica = replicas_.find(mirror);
   const model::Mirror* const record =
       replica != replicas_.end() ? &replica->second->saved().record : nullptr;
   // The engine would create an empty volume for a container whose creation is under way.
-  if (IsPreparing(record != nullptr ? std::optional(record->app) : std::nullopt)) return false;
+  if (IsPreparing(context_, record != nullptr ? std::optional(record->app) : std::nullopt))
+    return false;
   // A completed container stays on its host, and the engine keeps its volumes.
   for (const auto& [id, allocation] : context_.host.local_state().allocations) {
     for (const model::DataMount& mount : AllDataOf(context_.view(), allocation)) {
@@ -267,6 +211,28 @@ bool MirroredVolumes::IsObsolete(const std::string& volume, const std::string& m
 }
 
 // Volumes that no container uses get an alias too, so that users can list, copy and remove them.
+Future<bool> MirroredVolumes::MakeIdleAlias(std::string volume, std::string mirror) {
+  const model::AppId app = Mounted(mirror)->saved().record.app;
+  const std::optional<model::Volume> newer = outdated_.SupersedingRecord(volume, mirror);
+  // Without an entry that names another host, the copy passes for data that a user has brought.
+  const bool can_be_marked = newer && newer->host != context_.name();
+  if (newer && IsPreparing(context_, app)) co_return false;
+  sweeping_ = volume;
+  if (newer && !can_be_marked) {
+    if (context_.host.ledger().AwaitedHost() || context_.host.moves().Blocks(volume))
+      co_return false;
+    KEELSON_AWAIT_OK(outdated_.SetAsideIfSuperseded(volume, mirror));
+    if (!Holds(mirror, volume)) co_return false;
+  }
+  Content content = Mounted(mirror)->contents()->at(volume);
+  // A converted volume may lack the label, and a copy that was set aside is listed only by it.
+  content.labels.try_emplace(engine::kProjectLabel, app.str());
+  KEELSON_AWAIT(outdated_.Uncover(volume, content.kind));
+  KEELSON_AWAIT_OK(aliases_.Make(volume, mirror, content));
+  if (can_be_marked) context_.host.ledger().Enter(volume, *newer);
+  co_return true;
+}
+
 Future<Done> MirroredVolumes::ReconcileAliases() {
   bool changed = false;
   const std::map<std::string, Aliases::Alias> known = aliases_.known();
@@ -287,39 +253,15 @@ Future<Done> MirroredVolumes::ReconcileAliases() {
     const std::string& volume = entry.first;
     const auto self = context_.view().hosts().find(context_.name());
     if (self == context_.view().hosts().end() || !self->second.info ||
-        (self->second.info->HasVolume(volume) && !MayBeCovered(volume)) ||
+        (self->second.info->HasVolume(volume) && !outdated_.MayBeCovered(volume)) ||
         !Holds(entry.second, volume) || FindMoveOf(context_.view(), volume))
       continue;
-    const std::optional<model::Volume> newer = SupersedingRecord(context_, volume, entry.second);
-    if (newer && IsPreparing(Mounted(entry.second)->saved().record.app)) continue;
-    sweeping_ = volume;
-    Content content = Mounted(entry.second)->contents()->at(volume);
-    // A converted volume may lack the label, and a copy that was set aside is listed only by it.
-    content.labels.try_emplace(engine::kProjectLabel,
-                               Mounted(entry.second)->saved().record.app.str());
-    KEELSON_AWAIT(Uncover(volume, content.kind));
-    KEELSON_AWAIT_RESULT(made, aliases_.Make(volume, entry.second, content));
-    // Without an entry, the copy would pass for data that a user has brought here.
-    if (made.ok() && newer) context_.host.ledger().Enter(volume, *newer);
-    changed |= made.ok();
+    KEELSON_AWAIT_RESULT(made, MakeIdleAlias(volume, entry.second));
+    changed |= made.value_or(false);
   }
   sweeping_.reset();
   if (changed) KEELSON_AWAIT_OK(context_.host.volumes().List());
   co_return Done();
-}
-
-// An outdated copy in a mirror needs another name if this host also has the valid copy.
-void MirroredVolumes::SetHiddenAside() {
-  for (const auto& [mirror, replica] : replicas_) {
-    if (replica->contents() == nullptr || context_.host.ledger().AwaitedHost()) continue;
-    for (const auto& [volume, content] : Contents(*replica->contents())) {
-      const std::optional<model::Volume> known = context_.host.ledger().Known(volume);
-      if (known && !known->removed && known->host == context_.name() && known->mirror != mirror &&
-          aliases_.MirrorOf(volume) != mirror && !FindMoveOf(context_.view(), volume) &&
-          !context_.host.moves().Blocks(volume) && !IsPreparing(replica->saved().record.app))
-        agent::Detach(replica->SetAside(volume));
-    }
-  }
 }
 
 Background MirroredVolumes::KeepAliases() {
@@ -331,7 +273,7 @@ Background MirroredVolumes::KeepAliases() {
       discovered = listed.ok();
     }
     if (!discovered || !context_.host.cache().is_complete()) continue;
-    SetHiddenAside();
+    outdated_.SetHiddenAside();
     KEELSON_AWAIT(ReconcileAliases());
   }
 }

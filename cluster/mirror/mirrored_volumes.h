@@ -7,7 +7,7 @@
 
 #include "cluster/agent/volumes/trash.h"
 #include "cluster/mirror/aliases.h"
-#include "cluster/mirror/replica.h"
+#include "cluster/mirror/outdated_copies.h"
 
 namespace keelson::mirror {
 
@@ -23,7 +23,7 @@ class MirroredVolumes {
   std::set<model::AppId> wanted() const { return {wanted_.begin(), wanted_.end()}; }
   Aliases& aliases() { return aliases_; }
   // Null unless containers may use the mirror's file system.
-  Replica* Mounted(const std::string& mirror) const;
+  Replica* Mounted(const std::string& mirror) const { return FindMounted(replicas_, mirror); }
   // Deletes the volume from the mirror, once `take` has copied it. An entry of the trash inside the
   // image would keep the whole image on two hosts.
   Future<Done> RemoveFrom(std::string mirror, std::string volume, agent::Trash::Taker take);
@@ -42,22 +42,19 @@ class MirroredVolumes {
 
   Background KeepAliases();
   Future<Done> ReconcileAliases();
-  void SetHiddenAside();
-  // Whether the valid copy is in a mounted mirror, but its name may belong to a plain copy.
-  bool MayBeCovered(const std::string& volume) const;
-  // Moves such a plain copy to the trash. A fail-over can lead to a host that has one.
-  Future<Done> Uncover(std::string volume, model::DataKind kind);
-  // Whether a container of `app`, or else of any application, is being created.
-  bool IsPreparing(const std::optional<model::AppId>& app) const;
-  bool Holds(const std::string& mirror, const std::string& volume) const;
+  // Yields whether it has made one. REQUIRES: the mirror holds the volume.
+  Future<bool> MakeIdleAlias(std::string volume, std::string mirror);
+  bool Holds(const std::string& mirror, const std::string& volume) const {
+    return MirrorHolds(replicas_, mirror, volume);
+  }
   bool IsObsolete(const std::string& volume, const std::string& mirror) const;
 
   const Context& context_;
   const Replicas& replicas_;
   Aliases aliases_;
+  OutdatedCopies outdated_;
   std::multiset<model::AppId> wanted_;
   std::optional<std::string> sweeping_;  // The volume whose alias KeepAliases is changing.
-  std::set<std::string> uncovering_;
   agent::Scope scope_;
 };
 

@@ -74,7 +74,9 @@ void WrittenData::NoteRestores() {
 
 bool WrittenData::CheckFound(const SimHost& host, const std::string& volume, int64_t found) {
   const model::Volume record = NewestVolume(rules_.truth(), volume).value_or(model::Volume());
-  const bool is_valid = record.host == host.name();
+  // A restored store names the former host again until the present one has reported.
+  const bool is_valid = record.host == host.name() && record.generation >= written_in_[volume];
+  if (is_valid) written_in_[volume] = record.generation;
   if (!is_valid && replaced_.contains({volume, host.name()}) && found != newest_[volume])
     return false;
   const auto restore = restored_.find({volume, record.generation});

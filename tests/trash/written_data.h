@@ -66,7 +66,8 @@ class WrittenData {
   SimMirrors* const mirrors_;
   std::vector<int64_t> parents_{0};  // By write.
   std::map<int64_t, Tip> tips_;
-  std::map<std::string, int64_t> newest_;  // By volume.
+  std::map<std::string, int64_t> newest_;      // By volume.
+  std::map<std::string, int64_t> written_in_;  // By volume: the latest generation with a write.
   std::multiset<std::pair<std::string, int64_t>> allowed_;
   std::map<std::string, Instant> purged_;
   // By volume and generation: the content of the backup, until a container has found it.

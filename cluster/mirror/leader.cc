@@ -109,7 +109,11 @@ std::vector<Leader::Write> Leader::Decide() {
   for (const auto& [name, volume] : DecideVolumes(situation)) {
     Write& write = writes.emplace_back();
     const std::string key = model::VolumeKey(name);
-    write.txn.If(IsStill(key, &view.resources().volumes().at(name)))
+    const model::Volume& before = view.resources().volumes().at(name);
+    // The former host may just have reported that a user has removed the volume.
+    const std::string report = model::InfoKey(before.host);
+    write.txn.If(IsStill(key, &before))
+        .If(client::Compare::ModRevision(report).Equals(view.RevisionOf(report)))
         .If(IsStill(model::KeyFor<model::Mirror>({*volume.mirror}),
                     FindMirror(view, *volume.mirror)))
         .Then(client::Op::Put(key, model::ToJson(volume)));

@@ -3,5 +3,6 @@ keelson_library(keelson_sim_data SRCS data_cluster.cc sim_backups.cc sim_transfe
 target_compile_options(keelson_sim_data PRIVATE $<$<CONFIG:Release>:-O1>)
 
 keelson_test(trash_test TIMEOUT 300 SRCS trash_test.cc ../mirror/killed_agents.cc DEPS keelson_sim_data)
-keelson_test(trash_cases_test TIMEOUT 300 SRCS conversion_test.cc outdated_copies_test.cc trash_cases_test.cc
+keelson_test(trash_cases_test TIMEOUT 300
+  SRCS conversion_test.cc moving_mirror_test.cc outdated_copies_test.cc trash_cases_test.cc
   DEPS keelson_sim_data)

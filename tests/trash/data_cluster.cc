@@ -1,5 +1,6 @@
 #include "tests/trash/data_cluster.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/control/apps/removal.h"
 #include "cluster/control/volumes/backups.h"
@@ -44,7 +45,10 @@ DataCluster::Result DataCluster::Down(std::optional<control::Disposal> volumes) 
       removal, control::RemoveApplication(admin_, spec.name, control::VolumePolicy::kRemove));
   KEELSON_AWAIT_OK(control::WaitForRemoval(admin_, spec.name));
   control::UseVolumesOfFile(spec.volumes, control::UnlistedVolumes::kRemove, &removal);
-  if (volumes) KEELSON_AWAIT_OK(control::RemoveVolumesOf(admin_, removal, *volumes));
+  if (!volumes) co_return client::Done();
+  KEELSON_AWAIT_RESULT(removed, control::RemoveVolumesOf(admin_, removal, *volumes));
+  if (absl::StrContains(removed.status().message(), "during its removal")) ++interrupted_removals_;
+  if (!removed.ok()) co_return removed.status();
   co_return client::Done();
 }
 

@@ -19,7 +19,8 @@ class DataCluster final : public MirroredCluster, private control::TrashAccess {
 
   WrittenData& data() { return data_; }
   const control::Context& admin() const { return admin_; }
-  // Calls that began on a host, and did not end with a success or a refusal.
+  // Calls that began on a host, and did not end with a success or a refusal, or that a move of
+  // the mirror has overtaken.
   int interrupted_removals() const { return interrupted_removals_; }
 
   // Lets time pass. The operation goes on after the timeout.

@@ -192,6 +192,24 @@ Future<bool> RemoveVolumeCopy(const Context& context, VolumeCopy copy, Disposal 
   co_return removed;
 }
 
+// If a mirror moves or fails over meanwhile, the record names a host that has removed nothing.
+Future<Done> CheckStayedInPlace(const Context& context, std::vector<VolumeCopy> removed) {
+  std::erase_if(removed, [](const VolumeCopy& copy) {
+    return copy.state != VolumeCopy::State::kValid || !copy.record || !copy.record->mirror;
+  });
+  if (removed.empty()) co_return Done();
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  for (const VolumeCopy& copy : removed) {
+    const std::optional<model::Volume> newest = NewestVolume(view, copy.name);
+    if (!newest || newest->removed || !newest->copied || newest->mirror != copy.record->mirror ||
+        newest->generation <= copy.record->generation)
+      continue;
+    co_return absl::AbortedError(absl::StrCat(copy.name, " has moved to ", newest->host,
+                                              " during its removal; run the command again"));
+  }
+  co_return Done();
+}
+
 }  // namespace
 
 Future<std::vector<VolumeCopy>> ListVolumes(const Context& context) {
@@ -286,6 +304,7 @@ Future<Done> RemoveVolumeCopies(const Context& context, std::vector<VolumeCopy> 
     const bool is_unknown = client::OutcomeOf(result.status()) == client::Outcome::kUnknown;
     if (!removed.ok() && !is_unknown) result = removed.status();
   }
+  if (result.ok()) KEELSON_AWAIT_OK(CheckStayedInPlace(context, std::move(copies)));
   co_return result;
 }
 

@@ -153,7 +153,8 @@ std::map<std::string, model::Volume> DecideVolumes(const Situation& situation) {
       differs |= own != known.end() && own->second.generation == volume.generation &&
                  own->second.host != host;
     }
-    if (!differs) continue;
+    // A removal that the scheduler has not recorded yet would be lost in the next generation.
+    if (!differs || NewestVolume(situation.view, name)->removed) continue;
     model::Volume& next = changes[name] = volume;
     next.host = host;
     next.adopted = false;

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/model/inventory.h"
+#include "cluster/model/mirror.h"
 #include "cluster/model/restore_marks.h"
 #include "cluster/schedule/eligible.h"
 #include "cluster/schedule/mutants.h"
@@ -65,6 +66,13 @@ bool MayNeedRerun(const std::string& name, const Volume& volume, const model::Cl
   });
 }
 
+// No host lists the volumes of a mirror while it moves, so an outdated copy may be among them.
+bool MayBeInOtherMirror(const Volume& volume, const model::ClusterView& view) {
+  return absl::c_any_of(view.records().Of<model::Mirror>(), [&volume](const auto& mirror) {
+    return mirror.second.app == volume.owner.app() && mirror.first.name != volume.mirror;
+  });
+}
+
 }  // namespace
 
 std::optional<Action> ReconcileVolumeRecord(const std::string& name, const model::ClusterView& view,
@@ -78,7 +86,7 @@ std::optional<Action> ReconcileVolumeRecord(const std::string& name, const model
   // It also stays for LosesResult, because a stopped service may start much later.
   if (newest->removed && index.HostsWithCopy(name).empty()) {
     if (!is_recorded) return std::nullopt;
-    if (!MayNeedRerun(name, *newest, view))
+    if (!MayNeedRerun(name, *newest, view) && !MayBeInOtherMirror(*newest, view))
       return Action{DeleteVolume{name}, Cause::kVolumeReported};
   }
   if (is_recorded && !newest->IsNewerThan(record->second))

@@ -1,5 +1,6 @@
 // Containers run where the valid copy of their data is.
 #include "cluster/model/inventory.h"
+#include "cluster/model/mirror.h"
 #include "tests/schedule/data_fixture.h"
 
 namespace keelson {
@@ -154,6 +155,23 @@ TEST_F(VolumesTest, TheRecordOfARemovedVolumeGoes) {
   EXPECT_THAT(cluster_.view().resources().volumes(), IsEmpty());
   Up(Service("db", kRows, On(home == "h3" ? "h2" : "h3")));
   EXPECT_EQ(cluster_.StatusOf("shop").step, Step::kReady);
+}
+
+TEST_F(VolumesTest, TheRecordOfARemovedVolumeStaysWhileAMirrorMayHoldAnOutdatedCopy) {
+  Up(Service("db", kRows));
+  const std::string home = HostOf("db");
+  const std::string key = model::KeyFor<model::Mirror>({"shop-1"});
+  cluster_.Put(key, ToJson(model::Mirror{.app = model::AppId("shop"), .primary = "h2"}));
+  cluster_.Down("shop");
+  cluster_.ChangeHost(home, [](model::HostInfo& host) {
+    host.volumes.clear();
+    host.volume_records["rows"].removed = 5;
+  });
+  cluster_.Settle();
+  EXPECT_TRUE(cluster_.view().resources().volumes().contains("rows"));
+  cluster_.Delete(key);
+  cluster_.Settle();
+  EXPECT_THAT(cluster_.view().resources().volumes(), IsEmpty());
 }
 
 TEST_F(VolumesTest, DataThatAUserHasMovedByHandIsUsed) {

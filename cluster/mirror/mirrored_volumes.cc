@@ -253,7 +253,8 @@ Future<Done> MirroredVolumes::ReconcileAliases() {
     const std::string& volume = entry.first;
     const auto self = context_.view().hosts().find(context_.name());
     if (self == context_.view().hosts().end() || !self->second.info ||
-        (self->second.info->HasVolume(volume) && !outdated_.MayBeCovered(volume)) ||
+        (self->second.info->HasVolume(volume) && !outdated_.MayBeCovered(volume) &&
+         !outdated_.LacksMark(volume, entry.second)) ||
         !Holds(entry.second, volume) || FindMoveOf(context_.view(), volume))
       continue;
     KEELSON_AWAIT_RESULT(made, MakeIdleAlias(volume, entry.second));

@@ -57,12 +57,23 @@ std::optional<model::Volume> OutdatedCopies::SupersedingRecord(const std::string
   return newest && newest->mirror != mirror ? newest : std::nullopt;
 }
 
+bool OutdatedCopies::IsMarked(const std::string& volume) const {
+  const model::Volume* const entry = context_.host.ledger().EntryOf(volume);
+  return entry != nullptr && entry->host != context_.name();
+}
+
+bool OutdatedCopies::LacksMark(const std::string& volume, const std::string& mirror) const {
+  if (aliases_.MirrorOf(volume) != mirror || context_.host.ledger().EntryOf(volume) != nullptr)
+    return false;
+  const std::optional<model::Volume> newer = SupersedingRecord(volume, mirror);
+  return newer && newer->host != context_.name();
+}
+
 Future<Done> OutdatedCopies::SetAsideIfSuperseded(std::string volume, std::string mirror) {
   while (locked_.contains(volume)) KEELSON_AWAIT(context_.loop().Sleep(absl::Milliseconds(20)));
-  agent::VolumeLedger& ledger = context_.host.ledger();
   const auto is_superseded = [&] {
     return MirrorHolds(replicas_, mirror, volume) && SupersedingRecord(volume, mirror) &&
-           (aliases_.MirrorOf(volume) != mirror || ledger.MarksAsOutdated(volume));
+           (aliases_.MirrorOf(volume) != mirror || IsMarked(volume));
   };
   if (!is_superseded()) co_return Done();
   locked_.insert(volume);
@@ -75,7 +86,7 @@ Future<Done> OutdatedCopies::SetAsideIfSuperseded(std::string volume, std::strin
   if (has_files.value_or(false) && is_superseded()) {
     KEELSON_AWAIT_RESULT(renamed, FindMounted(replicas_, mirror)->SetAside(volume));
     status = renamed.status();
-    if (status.ok() && ledger.MarksAsOutdated(volume)) ledger.MarkRemoved(volume);
+    if (status.ok() && IsMarked(volume)) context_.host.ledger().MarkRemoved(volume);
   }
   locked_.erase(volume);
   if (status.ok()) co_return Done();

@@ -32,6 +32,8 @@ class OutdatedCopies {
   // Returns the record that makes the copy of `volume` in `mirror` an outdated one.
   std::optional<model::Volume> SupersedingRecord(const std::string& volume,
                                                  const std::string& mirror) const;
+  // Whether such a copy has an alias, but no entry in the ledger, as after a crash.
+  bool LacksMark(const std::string& volume, const std::string& mirror) const;
   // Renames such a copy, unless it may be the beginning of a new volume: if it is empty, or if it
   // has an alias that the ledger does not mark as outdated.
   Future<Done> SetAsideIfSuperseded(std::string volume, std::string mirror);
@@ -39,6 +41,8 @@ class OutdatedCopies {
   void SetHiddenAside();
 
  private:
+  bool IsMarked(const std::string& volume) const;
+
   const Context& context_;
   const Replicas& replicas_;
   Aliases& aliases_;

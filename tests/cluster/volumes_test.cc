@@ -141,6 +141,16 @@ TEST_F(AgentVolumesTest, ANewVolumeDoesNotBeginOnAnOutdatedCopyThatTheSchedulerH
   EXPECT_THAT(states_["b"].message, HasSubstr("kvctl volume rm rows --host h1"));
 }
 
+TEST_F(AgentVolumesTest, ANewVolumeBeginsOnTheCopyOfAGlobalService) {
+  model::Allocation shipper = Rows("a");
+  shipper.slot.number = model::SlotId::kGlobal;
+  Want({shipper});
+  Clear();
+  Record("h2", 8);
+  Want({Rows("b", 9, 8)});
+  EXPECT_TRUE(states_["b"].running);
+}
+
 TEST_F(AgentVolumesTest, TheVolumeOfAnInterruptedAttemptIsNotTakenForAnOutdatedCopy) {
   Record("h2", 8);
   engine_.TimeOutNext("/volumes/create");

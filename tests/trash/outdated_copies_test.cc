@@ -61,6 +61,22 @@ TEST_F(OutdatedCopyTest, ItDoesNotPassForDataThatAUserHasBroughtBack) {
   ExpectEmptyStartOn(last_host_);
 }
 
+TEST_F(OutdatedCopyTest, ItIsListedAsOutdatedAlthoughTheAgentHasCrashedBeforeItMarkedIt) {
+  SimHost& target = sim_.Host(*Mirror().copy);
+  MoveMirrorTo(target.name());
+  target.before_change.emplace_back([&target, armed = true](const std::string& path) mutable {
+    if (path.ends_with("volumes.json") && std::exchange(armed, false)) target.KillAgent();
+  });
+  Pass(2);
+  ASSERT_FALSE(target.has_agent());
+  target.StartAgent();
+  Pass(30);
+  std::vector<model::VolumeCopy> copies = VolumesIn(sim_.rules.truth());
+  std::erase_if(copies, [](const model::VolumeCopy& copy) { return copy.name != kRows; });
+  ASSERT_EQ(copies.size(), 1u);
+  EXPECT_EQ(copies[0].state, model::VolumeCopy::State::kOutdated);
+}
+
 TEST_F(OutdatedCopyTest, AContainerThatIsBeingCreatedDoesNotGetIt) {
   MoveMirrorTo(last_host_);
   agent::Detach(sim_.Up(2));

@@ -57,10 +57,10 @@ class VolumeLedger {
   // Returns the generation of `name` that `allocation` is to begin, unless that has happened.
   std::optional<int64_t> PendingOf(const model::Allocation& allocation,
                                    const std::string& name) const;
-  // Whether this host's entry says that another host has the valid copy, or has removed it.
-  bool MarksAsOutdated(const std::string& name) const {
+  // Returns this host's entry, or null. One that names another host marks a copy as outdated.
+  const model::Volume* EntryOf(const std::string& name) const {
     const auto own = state_.volume_records.find(name);
-    return own != state_.volume_records.end() && own->second.host != host();
+    return own != state_.volume_records.end() ? &own->second : nullptr;
   }
   // The paths of the host that containers have written to, by the names of their volumes.
   std::map<std::string, std::string> HostPaths() const;

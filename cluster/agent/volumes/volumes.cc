@@ -175,6 +175,9 @@ client::Future<Done> Volumes::CheckNotOutdated(const model::Allocation& allocati
   const auto generation = ReplacingGenerationOf(allocation, mount.name, parts_.ledger);
   if (!generation || !IsInEngine(mount) || mount.external || parts_.ledger.MirrorOf(mount.name))
     co_return Done();
+  // Each copy of a global service's volume is valid.
+  const model::Volume* const entry = parts_.ledger.EntryOf(mount.name);
+  if (entry != nullptr && entry->owner.is_global()) co_return Done();
   KEELSON_AWAIT_VALUE(volume, parts_.link.Run(engine::InspectVolume(mount.name)));
   if (volume.labels[kGenerationLabel] == *generation) co_return Done();
   co_return absl::FailedPreconditionError(

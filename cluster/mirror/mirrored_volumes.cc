@@ -265,10 +265,21 @@ Future<Done> MirroredVolumes::ReconcileAliases() {
   co_return Done();
 }
 
+// The former primary drops its entries with its aliases, and a restored store may have no record.
+void MirroredVolumes::RememberOwnVolumes() {
+  for (const auto& replica : replicas_) {
+    for (const auto& [volume, record] : VolumesOfMirror(context_.view(), replica.first)) {
+      if (record.host == context_.name() && !record.removed)
+        context_.host.ledger().Expect(volume, record);
+    }
+  }
+}
+
 Background MirroredVolumes::KeepAliases() {
   bool discovered = false;
   while (true) {
     KEELSON_AWAIT(context_.loop().Sleep(absl::Seconds(1)));
+    RememberOwnVolumes();
     if (!discovered) {
       KEELSON_AWAIT_RESULT(listed, aliases_.Discover());
       discovered = listed.ok();

@@ -41,6 +41,7 @@ class MirroredVolumes {
   Future<Done> Remove(std::string volume, agent::Trash::Taker take);
 
   Background KeepAliases();
+  void RememberOwnVolumes();
   Future<Done> ReconcileAliases();
   // Yields whether it has made one. REQUIRES: the mirror holds the volume.
   Future<bool> MakeIdleAlias(std::string volume, std::string mirror);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
+
 namespace keelson::schedule {
 
 using model::Volume;
@@ -174,6 +176,16 @@ bool VolumeIndex::IsGlobalCopy(const std::string& name, const std::string& host)
 bool VolumeIndex::HasUsedCopy(const std::string& name, const std::string& host) const {
   const Volume* const report = ReportOf(name, host);
   return report != nullptr && !(report->removed && report->host == host);
+}
+
+bool VolumeIndex::IsRemembered(const std::string& name) const {
+  const auto entry = entries_.find(name);
+  if (entry == entries_.end()) return false;
+  return !HostsWithCopy(name).empty() ||
+         absl::c_any_of(entry->second.hosts, [&](const std::string& host) {
+           const Volume* const report = ReportOf(name, host);
+           return report != nullptr && !report->removed && !report->owner.is_global();
+         });
 }
 
 std::map<model::TaskId, model::SlotId> VolumeIndex::UsersOf(const std::string& name) const {

@@ -38,6 +38,8 @@ class VolumeIndex {
   bool IsGlobalCopy(const std::string& name, const std::string& host) const;
   // Whether a container has used the copy on `host`. Any other copy was made by a user.
   bool HasUsedCopy(const std::string& name, const std::string& host) const;
+  // Whether a host lists a copy, or reports an entry that does not have the removal of the volume.
+  bool IsRemembered(const std::string& name) const;
   // The allocations that mount the volume. Those of global services do not count.
   std::map<model::TaskId, model::SlotId> UsersOf(const std::string& name) const;
 

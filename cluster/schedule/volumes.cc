@@ -82,9 +82,9 @@ std::optional<Action> ReconcileVolumeRecord(const std::string& name, const model
   const auto record = view.resources().volumes().find(name);
   const bool is_recorded = record != view.resources().volumes().end();
   if (!newest) return std::nullopt;
-  // The record of a removed volume stays as long as it keeps an outdated copy from being used.
+  // The record of a removed volume stays as long as it keeps an outdated copy or report from use.
   // It also stays for LosesResult, because a stopped service may start much later.
-  if (newest->removed && index.HostsWithCopy(name).empty()) {
+  if (newest->removed && !index.IsRemembered(name)) {
     if (!is_recorded) return std::nullopt;
     if (!MayNeedRerun(name, *newest, view) && !MayBeInOtherMirror(*newest, view))
       return Action{DeleteVolume{name}, Cause::kVolumeReported};

@@ -174,6 +174,23 @@ TEST_F(VolumesTest, TheRecordOfARemovedVolumeStaysWhileAMirrorMayHoldAnOutdatedC
   EXPECT_THAT(cluster_.view().resources().volumes(), IsEmpty());
 }
 
+TEST_F(VolumesTest, AnOldReportDoesNotBringARemovedVolumeBack) {
+  Up(Service("db", kRows, On("h1")));
+  model::Volume old = cluster_.view().resources().volumes().at("rows");
+  old.host = "h2";
+  --old.generation;
+  cluster_.ChangeHost("h2", [&old](model::HostInfo& host) { host.volume_records["rows"] = old; });
+  cluster_.Down("shop");
+  cluster_.ChangeHost("h1", [](model::HostInfo& host) {
+    host.volumes.clear();
+    host.volume_records["rows"].removed = 5;
+  });
+  cluster_.Settle();
+  cluster_.ChangeHost("h1", [](model::HostInfo& host) { host.volume_records.clear(); });
+  cluster_.Settle();
+  EXPECT_TRUE(cluster_.view().resources().volumes().at("rows").removed.has_value());
+}
+
 TEST_F(VolumesTest, DataThatAUserHasMovedByHandIsUsed) {
   Up(Service("db", kRows, On("h1")));
   cluster_.Down("shop");

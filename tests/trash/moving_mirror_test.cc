@@ -1,4 +1,4 @@
-// A user removes a volume while its mirror moves to another host.
+// The record of a volume that no container uses, while its mirror moves to another host.
 #include "cluster/control/volumes/mirrors.h"
 #include "cluster/control/volumes/volumes.h"
 #include "tests/trash/trash_fixture.h"
@@ -26,6 +26,19 @@ TEST_F(TrashTest, ARemovalThatAMoveOfTheMirrorOvertakesFailsAndCanBeRepeated) {
   Do(sim_.Down(control::Disposal::kTrash));
   Do(Undelete(kRows));
   EXPECT_TRUE(StartsWith(last, 2));
+}
+
+TEST_F(TrashTest, TheNewHostOfAMirrorRemembersItsVolumesIfTheStoreForgetsThem) {
+  Do(sim_.Up(2));
+  Do(sim_.Down({}));
+  const auto& records = sim_.rules.truth().resources().volumes();
+  const std::string name = *records.at(kRows).mirror;
+  const std::string target = *FindMirror(sim_.rules.truth(), name)->copy;
+  Do(control::MoveMirror(sim_.context, name, target));
+  Pass(20);
+  Do(sim_.user.kv().DeleteAsync(client::KeyRange::Key(model::VolumeKey(kRows))));
+  ASSERT_TRUE(records.contains(kRows));
+  EXPECT_EQ(records.at(kRows).host, target);
 }
 
 }  // namespace

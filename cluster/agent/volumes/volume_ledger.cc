@@ -241,6 +241,13 @@ void VolumeLedger::Enter(const std::string& name, const Volume& record) {
   Put(name, known && known->IsNewerThan(record) ? *known : record);
 }
 
+void VolumeLedger::Expect(const std::string& name, const Volume& record) {
+  if (EntryOf(name) != nullptr) return;
+  const LedgerState before = state_;
+  state_.volume_records.emplace(name, record);
+  Commit(before);
+}
+
 void VolumeLedger::MarkRemoved(const std::string& name) {
   const LedgerState before = state_;
   std::optional<Volume> known = Known(name);

@@ -139,7 +139,8 @@ client::Future<Done> Undeletions::Record(const model::DeletedVolume& volume) {
   while (volume.record && !volume.record->owner.is_global()) {
     const std::optional<model::Volume> newest = Newest(volume.name);
     const bool is_known = host_.cache().is_complete() && !ledger.AwaitedHost();
-    if (is_known && newest && !newest->removed) {
+    // A restored store may have forgotten the removal, without which this would not have begun.
+    if (is_known && newest && !newest->removed && newest->generation > volume.record->generation) {
       if (newest->host == ledger.host()) break;
       co_return absl::AbortedError(
           absl::StrCat(volume.name, " is back as an outdated copy, because ", newest->host,

@@ -1,6 +1,7 @@
-// The record of a volume that no container uses, while its mirror moves to another host.
+// The record of a mirrored volume without users, when the mirror moves or the store goes back.
 #include "cluster/control/volumes/mirrors.h"
 #include "cluster/control/volumes/volumes.h"
+#include "tests/hosts/old_backup.h"
 #include "tests/trash/trash_fixture.h"
 
 namespace keelson::sim {
@@ -39,6 +40,21 @@ TEST_F(TrashTest, TheNewHostOfAMirrorRemembersItsVolumesIfTheStoreForgetsThem) {
   Do(sim_.user.kv().DeleteAsync(client::KeyRange::Key(model::VolumeKey(kRows))));
   ASSERT_TRUE(records.contains(kRows));
   EXPECT_EQ(records.at(kRows).host, target);
+}
+
+TEST_F(TrashTest, AnUndeletionEndsAlthoughARestoredStoreHasForgottenTheRemoval) {
+  OldBackup backup(sim_.cluster, sim_.rules, sim_.hosts);
+  Do(sim_.Up(2));
+  Do(sim_.Down({}));
+  const int64_t last = Newest();
+  SimHost& host = Holder();
+  backup.KeepNow();
+  Do(sim_.Down(control::Disposal::kTrash));
+  const std::string id = Entries().at(0).id();
+  backup.Restore();
+  EXPECT_EQ(Try(sim_.admin().trash->Undelete({.name = host.name()}, id)), "OK");
+  Pass(30);
+  EXPECT_TRUE(StartsWith(last, 2));
 }
 
 }  // namespace

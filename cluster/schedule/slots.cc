@@ -67,7 +67,8 @@ bool HasImageVolume(const model::AppId& app, const ServiceSlots& service,
   for (const Slot& slot : service.slots) {
     const model::SlotId id{{app, service.service().name}, slot.number};
     for (const std::string& target : index.AnonymousTargetsOf(id)) {
-      if (model::ImageVolumeOf(id, spec, target)) return true;
+      const std::optional<model::DataMount> mount = model::ImageVolumeOf(id, spec, target);
+      if (mount && !index.Reported(mount->name).value_or(model::Volume()).removed) return true;
     }
     if (service.service().global) break;
   }

@@ -99,6 +99,18 @@ TEST_F(RollbackTest, AVolumeOfTheImageCountsAsData) {
   EXPECT_THAT(starts_["db"], ElementsAre("7", "8"));
 }
 
+TEST_F(RollbackTest, ARemovedVolumeOfAFormerImageDoesNotCountAsData) {
+  cluster_.image_volumes = {{"7", "/data"}};
+  Deploy(Service("db", "", "", "7") + "," + Web("1"));
+  Deploy(Service("db", "", "", "8") + "," + Web("1"));
+  cluster_.ChangeHost(HostOf("db"), [](model::HostInfo& host) {
+    host.volumes.clear();
+    host.volume_records.at("shop_db_1_data").removed = 5;
+  });
+  Deploy(Service("db", "", "", "9") + "," + Web("broken", After("db")));
+  EXPECT_THAT(starts_["db"], ElementsAre("7", "8", "9", "8"));
+}
+
 TEST_F(RollbackTest, AServiceReturnsIfItsFileAsksForThat) {
   Deploy(Db("7") + Web("1"));
   Deploy(Db("8", kAsks) + Web("broken", After("db")));

@@ -95,9 +95,35 @@ client::Txn Leader::TxnOf(const std::string& name, const std::optional<model::Mi
   return txn;
 }
 
+// The former host may just have reported that a user has removed a volume, so its report must be
+// the same. Each switch makes it report again, which is why the volumes switch in batches.
+void Leader::AddVolumeWrites(const Situation& situation, std::vector<Write>& writes) {
+  constexpr size_t kMostAtOnce = 50;
+  const model::ClusterView& view = situation.view;
+  const std::map<std::string, model::Volume>& records = view.resources().volumes();
+  // By mirror and former host.
+  std::map<std::pair<std::string, std::string>, std::map<std::string, model::Volume>> batches;
+  for (const auto& [name, volume] : DecideVolumes(situation)) {
+    auto& batch = batches[{*volume.mirror, records.at(name).host}];
+    if (batch.size() < kMostAtOnce) batch.emplace(name, volume);
+  }
+  for (const auto& [place, batch] : batches) {
+    Write& write = writes.emplace_back();
+    const std::string report = model::InfoKey(place.second);
+    write.txn.If(client::Compare::ModRevision(report).Equals(view.RevisionOf(report)))
+        .If(IsStill(model::KeyFor<model::Mirror>({place.first}), FindMirror(view, place.first)));
+    for (const auto& [name, volume] : batch) {
+      const std::string key = model::VolumeKey(name);
+      write.txn.If(IsStill(key, &records.at(name))).Then(client::Op::Put(key, ToJson(volume)));
+    }
+    write.log.Text("mirror", place.first)
+        .Uint("volumes", batch.size())
+        .Text("host", batch.begin()->second.host);
+  }
+}
+
 std::vector<Leader::Write> Leader::Decide() {
   const Situation situation = CurrentSituation();
-  const model::ClusterView& view = situation.view;
   std::vector<Write> writes;
   for (const auto& [name, change] : DecideMirrors(situation)) {
     Write& write = writes.emplace_back(Write{TxnOf(name, change.next)});
@@ -106,19 +132,7 @@ std::vector<Leader::Write> Leader::Decide() {
     write.log.Text("primary", change.next->primary)
         .SomeText("copy", change.next->copy.value_or(""));
   }
-  for (const auto& [name, volume] : DecideVolumes(situation)) {
-    Write& write = writes.emplace_back();
-    const std::string key = model::VolumeKey(name);
-    const model::Volume& before = view.resources().volumes().at(name);
-    // The former host may just have reported that a user has removed the volume.
-    const std::string report = model::InfoKey(before.host);
-    write.txn.If(IsStill(key, &before))
-        .If(client::Compare::ModRevision(report).Equals(view.RevisionOf(report)))
-        .If(IsStill(model::KeyFor<model::Mirror>({*volume.mirror}),
-                    FindMirror(view, *volume.mirror)))
-        .Then(client::Op::Put(key, model::ToJson(volume)));
-    write.log.Text("volume", name).Text("host", volume.host);
-  }
+  AddVolumeWrites(situation, writes);
   for (const auto& [id, move] : DecideConversions(situation)) {
     Write& write = writes.emplace_back();
     const std::string key = model::KeyFor<model::Move>({id});

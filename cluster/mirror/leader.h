@@ -27,6 +27,7 @@ class Leader {
 
   Background Reconcile(const agent::Leadership& leader);
   mirror::Situation CurrentSituation();
+  static void AddVolumeWrites(const Situation& situation, std::vector<Write>& writes);
   std::vector<Write> Decide();
   client::Txn TxnOf(const std::string& name, const std::optional<model::Mirror>& next) const;
 

@@ -154,7 +154,7 @@ std::map<std::string, model::Volume> DecideVolumes(const Situation& situation) {
                  own->second.host != host;
     }
     // A removal that the scheduler has not recorded yet would be lost in the next generation.
-    if (!differs || NewestVolume(situation.view, name)->removed) continue;
+    if (!differs || NewestVolume(situation.view, name).value_or(volume).removed) continue;
     model::Volume& next = changes[name] = volume;
     next.host = host;
     next.adopted = false;

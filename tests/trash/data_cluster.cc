@@ -47,7 +47,7 @@ DataCluster::Result DataCluster::Down(std::optional<control::Disposal> volumes) 
   control::UseVolumesOfFile(spec.volumes, control::UnlistedVolumes::kRemove, &removal);
   if (!volumes) co_return client::Done();
   KEELSON_AWAIT_RESULT(removed, control::RemoveVolumesOf(admin_, removal, *volumes));
-  if (absl::StrContains(removed.status().message(), "during its removal")) ++interrupted_removals_;
+  if (absl::StrContains(removed.status().message(), "during the removal")) ++interrupted_removals_;
   if (!removed.ok()) co_return removed.status();
   co_return client::Done();
 }

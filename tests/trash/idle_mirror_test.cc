@@ -22,9 +22,9 @@ TEST_F(TrashTest, ARemovalThatAMoveOfTheMirrorOvertakesFailsAndCanBeRepeated) {
   auto removal = control::RemoveVolumeCopies(sim_.admin(), {*copy}, control::Disposal::kTrash);
   Pass(2);
   primary.Restore();
-  EXPECT_THAT(Try(std::move(removal)), ::testing::HasSubstr("during its removal"));
+  EXPECT_THAT(Try(std::move(removal)), ::testing::HasSubstr("`kvctl volume rm shop_rows`"));
   Pass(10);
-  Do(sim_.Down(control::Disposal::kTrash));
+  Do(control::RemoveVolumes(sim_.admin(), {kRows}, std::nullopt, control::Disposal::kTrash));
   Do(Undelete(kRows));
   EXPECT_TRUE(StartsWith(last, 2));
 }

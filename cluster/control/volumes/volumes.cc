@@ -198,16 +198,19 @@ Future<Done> CheckStayedInPlace(const Context& context, std::vector<VolumeCopy> 
     return copy.state != VolumeCopy::State::kValid || !copy.record || !copy.record->mirror;
   });
   if (removed.empty()) co_return Done();
-  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  KEELSON_AWAIT_RESULT(view, ReadCluster(context));
+  if (!view.ok()) co_return client::WithOutcome(view.status(), client::Outcome::kUnknown);
+  std::set<std::string> moved;
   for (const VolumeCopy& copy : removed) {
-    const std::optional<model::Volume> newest = NewestVolume(view, copy.name);
-    if (!newest || newest->removed || !newest->copied || newest->mirror != copy.record->mirror ||
-        newest->generation <= copy.record->generation)
-      continue;
-    co_return absl::AbortedError(absl::StrCat(copy.name, " has moved to ", newest->host,
-                                              " during its removal; run the command again"));
+    const std::optional<model::Volume> newest = NewestVolume(*view, copy.name);
+    if (newest && !newest->removed && newest->copied && newest->mirror == copy.record->mirror &&
+        newest->generation > copy.record->generation)
+      moved.insert(copy.name);
   }
-  co_return Done();
+  if (moved.empty()) co_return Done();
+  co_return absl::AbortedError(
+      absl::StrCat("the mirror of ", absl::StrJoin(moved, ", "), " has moved during the removal; ",
+                   "complete it with `kvctl volume rm ", absl::StrJoin(moved, " "), "`"));
 }
 
 }  // namespace

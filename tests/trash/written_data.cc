@@ -74,8 +74,13 @@ void WrittenData::NoteRestores() {
 
 bool WrittenData::CheckFound(const SimHost& host, const std::string& volume, int64_t found) {
   const model::Volume record = NewestVolume(rules_.truth(), volume).value_or(model::Volume());
+  // The record names the next host while the primary of a mirror still stops its containers.
+  const model::Mirror* const mirror = FindMirror(rules_.truth(), record.mirror.value_or(""));
+  const bool hands_over =
+      mirror != nullptr && mirror->handing_over && mirror->primary == host.name();
   // A restored store names the former host again until the present one has reported.
-  const bool is_valid = record.host == host.name() && record.generation >= written_in_[volume];
+  const bool is_valid =
+      (record.host == host.name() || hands_over) && record.generation >= written_in_[volume];
   if (is_valid) written_in_[volume] = record.generation;
   if (!is_valid && replaced_.contains({volume, host.name()}) && found != newest_[volume])
     return false;

@@ -7,22 +7,63 @@
 namespace keelson::sim {
 namespace {
 
-TEST_F(TrashTest, ARemovalThatAMoveOfTheMirrorOvertakesFailsAndCanBeRepeated) {
-  Do(sim_.Up(2));
-  Do(sim_.Down({}));
-  const int64_t last = Newest();
-  const auto copy = sim_.Await(control::FindVolume(sim_.admin(), kRows, std::nullopt));
-  const std::string name = *copy->record->mirror;
-  const auto mirror = [&] { return FindMirror(sim_.rules.truth(), name); };
-  SimHost& primary = Holder();
-  ASSERT_EQ(Try(control::MoveMirror(sim_.context, name, *mirror()->copy)), "OK");
+class MirrorRemovalTest : public TrashTest {
+ protected:
+  MirrorRemovalTest() {
+    Do(sim_.Up(2));
+    Do(sim_.Down({}));
+    copy_ = sim_.Await(control::FindVolume(sim_.admin(), kRows, std::nullopt)).value();
+    context_.on_progress = [this](const control::Progress& progress) {
+      const auto* const removal = std::get_if<control::VolumeRemoval>(&progress);
+      if (removal != nullptr && removal->status.ok()) ++reported_as_removed_;
+    };
+  }
+  std::string RemoveDuringMove(control::Disposal disposal) {
+    const std::string name = *copy_.record->mirror;
+    const auto mirror = [&] { return FindMirror(sim_.rules.truth(), name); };
+    SimHost& primary = Holder();
+    EXPECT_EQ(Try(control::MoveMirror(sim_.context, name, *mirror()->copy)), "OK");
+    sim_.cluster.world().RunUntil(sim_.cluster.world().now() + std::chrono::seconds(30),
+                                  [&] { return mirror()->handing_over.has_value(); });
+    primary.Cut();
+    auto removal = control::RemoveVolumeCopies(context_, {copy_}, disposal);
+    Pass(2);
+    primary.Restore();
+    return Try(std::move(removal));
+  }
+
+  control::VolumeCopy copy_;
+  control::Context context_ = sim_.admin();
+  int reported_as_removed_ = 0;
+};
+
+TEST_F(MirrorRemovalTest, AnOvertakenPurgeAdvisesAnotherPurge) {
+  EXPECT_THAT(RemoveDuringMove(control::Disposal::kPurge),
+              ::testing::HasSubstr("`kvctl volume rm --purge shop_rows`"));
+}
+
+TEST_F(MirrorRemovalTest, ItsOutcomeIsUnknownIfNoQuorumCanConfirmIt) {
+  auto removal = control::RemoveVolumeCopies(context_, {copy_}, control::Disposal::kTrash);
+  const auto has_reported = [this] {
+    const auto newest = NewestVolume(sim_.rules.truth(), kRows);
+    return !newest || newest->removed;
+  };
   sim_.cluster.world().RunUntil(sim_.cluster.world().now() + std::chrono::seconds(30),
-                                [&] { return mirror()->handing_over.has_value(); });
-  primary.Cut();
-  auto removal = control::RemoveVolumeCopies(sim_.admin(), {*copy}, control::Disposal::kTrash);
-  Pass(2);
-  primary.Restore();
-  EXPECT_THAT(Try(std::move(removal)), ::testing::HasSubstr("`kvctl volume rm shop_rows`"));
+                                has_reported);
+  const SimMember* const leader = sim_.cluster.Leader();
+  for (auto& member : sim_.cluster.members()) {
+    if (member.get() != leader) member->Crash();
+  }
+  const absl::Status status = sim_.Await(std::move(removal)).status();
+  EXPECT_EQ(client::OutcomeOf(status), client::Outcome::kUnknown) << status;
+  EXPECT_EQ(reported_as_removed_, 0);
+}
+
+TEST_F(MirrorRemovalTest, ARemovalThatAMoveOfTheMirrorOvertakesFailsAndCanBeRepeated) {
+  const int64_t last = Newest();
+  EXPECT_THAT(RemoveDuringMove(control::Disposal::kTrash),
+              ::testing::HasSubstr("`kvctl volume rm shop_rows`"));
+  EXPECT_EQ(reported_as_removed_, 0);
   Pass(10);
   Do(control::RemoveVolumes(sim_.admin(), {kRows}, std::nullopt, control::Disposal::kTrash));
   Do(Undelete(kRows));

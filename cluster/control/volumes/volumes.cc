@@ -192,25 +192,42 @@ Future<bool> RemoveVolumeCopy(const Context& context, VolumeCopy copy, Disposal 
   co_return removed;
 }
 
+bool IsValidInMirror(const VolumeCopy& copy) {
+  return copy.state == VolumeCopy::State::kValid && copy.record && copy.record->mirror;
+}
+
 // If a mirror moves or fails over meanwhile, the record names a host that has removed nothing.
-Future<Done> CheckStayedInPlace(const Context& context, std::vector<VolumeCopy> removed) {
-  std::erase_if(removed, [](const VolumeCopy& copy) {
-    return copy.state != VolumeCopy::State::kValid || !copy.record || !copy.record->mirror;
-  });
-  if (removed.empty()) co_return Done();
-  KEELSON_AWAIT_RESULT(view, ReadCluster(context));
-  if (!view.ok()) co_return client::WithOutcome(view.status(), client::Outcome::kUnknown);
+// Only a quorum can rule that out. Yields the names of such volumes.
+Future<std::set<std::string>> FindOvertaken(const Context& context,
+                                            std::vector<VolumeCopy> removed) {
   std::set<std::string> moved;
+  if (removed.empty()) co_return moved;
+  ClusterReader reader(context);
+  KEELSON_AWAIT_RESULT(read, reader.Load(ClusterReader::Extent::kCluster, {}));
+  if (!read.ok()) co_return client::WithOutcome(read.status(), client::Outcome::kUnknown);
   for (const VolumeCopy& copy : removed) {
-    const std::optional<model::Volume> newest = NewestVolume(*view, copy.name);
+    const std::optional<model::Volume> newest = NewestVolume(reader.view(), copy.name);
     if (newest && !newest->removed && newest->copied && newest->mirror == copy.record->mirror &&
         newest->generation > copy.record->generation)
       moved.insert(copy.name);
   }
-  if (moved.empty()) co_return Done();
-  co_return absl::AbortedError(
-      absl::StrCat("the mirror of ", absl::StrJoin(moved, ", "), " has moved during the removal; ",
-                   "complete it with `kvctl volume rm ", absl::StrJoin(moved, " "), "`"));
+  co_return moved;
+}
+
+// Reports those of the `removals` of mirrored `copies` that no move has overtaken.
+Future<Done> ConfirmRemovals(const Context& context, std::vector<VolumeCopy> copies,
+                             std::vector<VolumeRemoval> removals, Disposal disposal) {
+  KEELSON_AWAIT_RESULT(moved, FindOvertaken(context, std::move(copies)));
+  for (VolumeRemoval& removal : removals) {
+    removal.status = moved.status();
+    if (!moved.ok() || !moved->contains(removal.volume)) context.Report(removal);
+  }
+  if (!moved.ok()) co_return moved.status();
+  if (moved->empty()) co_return Done();
+  co_return absl::AbortedError(absl::StrCat(
+      "the mirror of ", absl::StrJoin(*moved, ", "), " has moved during the removal; ",
+      "complete it with `kvctl volume rm ", disposal == Disposal::kPurge ? "--purge " : "",
+      absl::StrJoin(*moved, " "), "`"));
 }
 
 }  // namespace
@@ -300,14 +317,27 @@ Future<Done> RemoveVolumeCopies(const Context& context, std::vector<VolumeCopy> 
                                 Disposal disposal) {
   if (!context.agents.ok()) co_return context.agents.status();
   absl::StatusOr<Done> result = Done();
-  for (const VolumeCopy& copy : copies) {
-    KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopy(context, copy, disposal));
-    context.Report(VolumeRemoval{copy.name, copy.host, removed.status(), removed.value_or(false)});
+  const auto note = [&result](const absl::Status& status) {
     // An unknown outcome matters more than a refusal.
     const bool is_unknown = client::OutcomeOf(result.status()) == client::Outcome::kUnknown;
-    if (!removed.ok() && !is_unknown) result = removed.status();
+    if (!status.ok() && !is_unknown) result = status;
+  };
+  std::vector<VolumeCopy> mirrored;
+  std::vector<VolumeRemoval> unconfirmed;
+  for (const VolumeCopy& copy : copies) {
+    KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopy(context, copy, disposal));
+    const VolumeRemoval removal{copy.name, copy.host, removed.status(), removed.value_or(false)};
+    note(removed.status());
+    if (removed.ok() && IsValidInMirror(copy)) {
+      mirrored.push_back(copy);
+      unconfirmed.push_back(removal);
+    } else {
+      context.Report(removal);
+    }
   }
-  if (result.ok()) KEELSON_AWAIT_OK(CheckStayedInPlace(context, std::move(copies)));
+  KEELSON_AWAIT_RESULT(
+      confirmed, ConfirmRemovals(context, std::move(mirrored), std::move(unconfirmed), disposal));
+  note(confirmed.status());
   co_return result;
 }
 

@@ -267,12 +267,12 @@ Future<Done> MirroredVolumes::ReconcileAliases() {
 
 // The former primary drops its entries with its aliases, and a restored store may have no record.
 void MirroredVolumes::RememberOwnVolumes() {
-  for (const auto& replica : replicas_) {
-    for (const auto& [volume, record] : VolumesOfMirror(context_.view(), replica.first)) {
-      if (record.host == context_.name() && !record.removed)
-        context_.host.ledger().Expect(volume, record);
-    }
-  }
+  std::map<std::string, model::Volume> own;
+  for (const auto& replica : replicas_) own.merge(VolumesOfMirror(context_.view(), replica.first));
+  std::erase_if(own, [this](const auto& entry) {
+    return entry.second.host != context_.name() || entry.second.removed;
+  });
+  context_.host.ledger().Expect(std::move(own));
 }
 
 Background MirroredVolumes::KeepAliases() {

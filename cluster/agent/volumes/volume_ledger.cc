@@ -241,10 +241,11 @@ void VolumeLedger::Enter(const std::string& name, const Volume& record) {
   Put(name, known && known->IsNewerThan(record) ? *known : record);
 }
 
-void VolumeLedger::Expect(const std::string& name, const Volume& record) {
-  if (EntryOf(name) != nullptr) return;
+void VolumeLedger::Expect(std::map<std::string, Volume> records) {
+  std::erase_if(records, [this](const auto& record) { return EntryOf(record.first) != nullptr; });
+  if (records.empty()) return;
   const LedgerState before = state_;
-  state_.volume_records.emplace(name, record);
+  state_.volume_records.merge(records);
   Commit(before);
 }
 

@@ -87,8 +87,8 @@ class VolumeLedger {
   void EnterUnused(const model::Allocation& allocation, const std::string& name);
   // Notes a record that a move has switched, unless a later one is known.
   void Enter(const std::string& name, const model::Volume& record);
-  // Notes a record that names this host before the volume is here, unless there is an entry.
-  void Expect(const std::string& name, const model::Volume& record);
+  // Notes records that name this host before their volumes are here. Existing entries stay.
+  void Expect(std::map<std::string, model::Volume> records);
   // Notes that a user has removed this host's copy.
   void MarkRemoved(const std::string& name);
 

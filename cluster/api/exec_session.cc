@@ -9,6 +9,8 @@
 #include <thread>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "base/try.h"
 #include "cluster/drivers/engine/container_api.h"
 #include "cluster/drivers/engine/exec_api.h"
@@ -59,9 +61,29 @@ bool AwaitOutput(const engine::Docker& docker, const Session& session) {
 }
 
 // REQUIRES: the output has ended.
-int64_t ExitCodeOf(const engine::Docker& docker, const Session& session) {
-  if (!session.exec) return docker.Run(engine::WaitForContainer(session.container)).value_or(0);
-  return docker.Run(engine::InspectExec(*session.exec)).value_or(std::nullopt).value_or(0);
+absl::StatusOr<int64_t> ExitCodeOf(const engine::Docker& docker, const Session& session,
+                                   bool terminal) {
+  if (!session.exec) return docker.Run(engine::WaitForContainer(session.container));
+  constexpr int kMaxPolls = 40;
+  for (int polls = 0; polls < kMaxPolls; ++polls) {
+    KEELSON_TRY_VALUE(code, docker.Run(engine::InspectExec(*session.exec)));
+    // The user of a terminal may have detached from the process.
+    if (code || terminal) return code.value_or(0);
+    absl::SleepFor(absl::Milliseconds(50));
+  }
+  return absl::UnknownError("the output has ended before the process");
+}
+
+// The output also ends with the engine, and is then incomplete.
+v1::ExecOutput LastMessageOf(const absl::StatusOr<int64_t>& exit_code) {
+  constexpr int kEngineFailed = 125;  // as in `docker run`
+  v1::ExecOutput last;
+  last.set_ended(true);
+  last.set_exit_code(static_cast<int32_t>(exit_code.value_or(kEngineFailed)));
+  if (exit_code.ok()) return last;
+  last.set_error(absl::StrCat("kvagent: the exit code is unknown, and the output may be cut off: ",
+                              exit_code.status().message(), "\n"));
+  return last;
 }
 
 // Forwards the caller's messages until the caller closes its side.
@@ -105,10 +127,7 @@ absl::Status RunInContainer(const engine::Docker& docker, const v1::ExecStart& s
     if (count <= 0) break;
     connected = output.Add({part, static_cast<size_t>(count)});
   }
-  v1::ExecOutput last;
-  last.set_ended(true);
-  last.set_exit_code(static_cast<int32_t>(ExitCodeOf(docker, session)));
-  stream.Write(last);
+  stream.Write(LastMessageOf(ExitCodeOf(docker, session, start.terminal())));
   shutdown(descriptor, SHUT_RDWR);
   // The caller closes its side when it receives the exit code.
   input.join();

@@ -30,9 +30,8 @@ absl::Duration ThreadCpuTime() {
 
 class SoundSensors final : public agent::Sensors {
  public:
-  std::set<std::string> WithProcesses(const std::set<std::string>& containers) override {
-    return containers;
-  }
+  agent::Processes ProcessesOf(const std::set<std::string>&) override { return {}; }
+  agent::Processes Kill(const agent::Processes&) override { return {}; }
   absl::StatusOr<agent::DiskSpace> SpaceAt(const std::string&) override {
     return agent::DiskSpace{.bytes = int64_t{1} << 40, .free_bytes = int64_t{1} << 39};
   }

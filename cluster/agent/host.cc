@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "cluster/agent/monitors/stray_processes.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::agent {
@@ -68,7 +69,8 @@ Host::Host(const Parts& parts, Options options, Events events)
       locks_(parts.client, parts.disk, LockOptions()),
       logs_({loop_, parts.link, parts.workers, parts.disk},
             {options_.data_directory + "/logs", events_.now, events_.log}),
-      containers_({loop_, parts.link, parts.workers, files_, volumes_, logs_}, ContainerEvents()),
+      containers_({loop_, parts.link, parts.workers, files_, volumes_, logs_},
+                  ContainerEvents(parts)),
       disks_({loop_, parts.workers, parts.sensors, report_}, options_.data_directory),
       engine_(
           {loop_, parts.link, volumes_, containers_, report_, disks_}, [this] { OnEnginePolled(); },
@@ -114,7 +116,7 @@ MoveContext Host::ContextOfMoves() {
           volumes_, trusts_view,   events_.fetch_image, events_.log};
 }
 
-Containers::Events Host::ContainerEvents() {
+Containers::Events Host::ContainerEvents(const Parts& parts) {
   const StartSteps::Services start{
       .save_desired_state = [this] { return desired_.Flush(); },
       .fetch_image = events_.fetch_image,
@@ -126,12 +128,14 @@ Containers::Events Host::ContainerEvents() {
       .render_templates = events_.render_templates,
       .records = &cache_.view().records(),
       .report_damaged_image = events_.report_damaged_image};
+  const StraySearch search{loop_, parts.link, parts.workers, parts.sensors, events_.log};
   return {.report = [this](const auto& id, const auto& status) { OnStatus(id, status); },
           .drain = events_.drain,
           .start = start,
           .now = events_.now,
           .log = events_.log,
-          .exited = [this](const auto& id, const auto& exits) { desired_.SetExits(id, exits); }};
+          .exited = [this](const auto& id, const auto& exits) { desired_.SetExits(id, exits); },
+          .end_stray_processes = [search] { return EndStrayProcesses(search); }};
 }
 
 void Host::Start() {

@@ -72,8 +72,7 @@ class Host {
   void Start();
 
   void OnEngineEvent(const engine::ContainerEvent& event);
-  // Call it if events of the engine may have been lost.
-  void Resync() { containers_.Resync(); }
+  void OnEngineEventsEnded(const absl::Status& status) { containers_.OnEventsEnded(status); }
 
   void SetHeldPorts(const std::vector<model::HeldPort>& held);
   void SetUsage(const std::map<model::AllocationId, Usage>& usage) { containers_.SetUsage(usage); }
@@ -120,7 +119,7 @@ class Host {
   bool is_settling() const { return settling_ > 0; }
 
  private:
-  Containers::Events ContainerEvents();
+  Containers::Events ContainerEvents(const Parts& parts);
   HostReport::Options ReportOptions() const;
   ExclusiveLocks::Options LockOptions();
   MoveContext ContextOfMoves();

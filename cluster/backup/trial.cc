@@ -75,7 +75,7 @@ Future<std::string> AwaitTrial(Run& run, model::ServiceId job) {
     const bool has_ended =
         status.phase == model::Phase::kFailed || status.phase == model::Phase::kComplete;
     if (!status.container.empty() && (status.running || has_ended)) co_return status.container;
-    if (status.failing())
+    if (status.failing() || (has_ended && !status.refused()))
       co_return absl::FailedPreconditionError(absl::StrCat(job.name, ": ", status.message));
   }
 }

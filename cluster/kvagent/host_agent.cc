@@ -369,9 +369,8 @@ void HostAgent::WatchEngine() {
     loop_.Post([this, event] { host_.OnEngineEvent(event); });
   };
   while (true) {
-    // However the stream has ended, a resync finds what happens until the next one is open.
-    engine::WatchContainers(docker_, engine::kAllocationLabel, forward).IgnoreError();
-    loop_.Post([this] { host_.Resync(); });
+    const absl::Status status = engine::WatchContainers(docker_, engine::kAllocationLabel, forward);
+    loop_.Post([this, status] { host_.OnEngineEventsEnded(status); });
     absl::SleepFor(absl::Seconds(1));
   }
 }

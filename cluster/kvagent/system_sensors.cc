@@ -3,6 +3,7 @@
 #include <sys/statvfs.h>
 
 #include <cerrno>
+#include <csignal>
 
 #include "base/try.h"
 #include "cluster/net/commands.h"
@@ -13,10 +14,16 @@
 
 namespace keelson::agent {
 
-std::set<std::string> SystemSensors::WithProcesses(const std::set<std::string>& containers) {
-  std::set<std::string> found;
-  for (const auto& [process, container] : net::ProcessesOf(containers)) found.insert(container);
-  return found;
+Processes SystemSensors::ProcessesOf(const std::set<std::string>& containers) {
+  return net::ProcessesOf(containers);
+}
+
+Processes SystemSensors::Kill(const Processes& processes) {
+  Processes killed;
+  for (const auto& [process, container] : net::ProcessesOf(ContainersOf(processes))) {
+    if (processes.contains(process) && ::kill(process, SIGKILL) == 0) killed[process] = container;
+  }
+  return killed;
 }
 
 absl::StatusOr<DiskSpace> SystemSensors::SpaceAt(const std::string& path) {

@@ -9,7 +9,8 @@ class SystemSensors final : public Sensors {
  public:
   explicit SystemSensors(uint16_t dns_port) : dns_port_(dns_port) {}
 
-  std::set<std::string> WithProcesses(const std::set<std::string>& containers) override;
+  Processes ProcessesOf(const std::set<std::string>& containers) override;
+  Processes Kill(const Processes& processes) override;
   absl::StatusOr<DiskSpace> SpaceAt(const std::string& path) override;
   absl::StatusOr<std::vector<PingResult>> Ping(const std::vector<PingTarget>& targets) override;
   absl::Status CreateProbeTarget(const HostSubnet& subnet, int64_t mtu) override;

@@ -34,6 +34,7 @@ keelson_test(containers_test
        resolver_test.cc
        restarts_test.cc start_steps_test.cc
        shared_network_test.cc
+       stray_processes_test.cc
        usage_meter_test.cc
        volumes_test.cc
        finding_data_test.cc

@@ -8,8 +8,10 @@
 #include <vector>
 
 #include "cluster/agent/files/images.h"
+#include "cluster/agent/monitors/stray_processes.h"
 #include "cluster/agent/tasks/containers.h"
 #include "gtest/gtest.h"
+#include "tests/cluster/engine_sensors.h"
 #include "tests/cluster/fake_host.h"
 #include "tests/cluster/fake_volumes.h"
 #include "tests/model/specs.h"
@@ -64,7 +66,8 @@ class ContainersFixture : public ::testing::Test {
         agent::Containers::Events{.report = report,
                                   .drain = [this](const std::string&) { return Drain(); },
                                   .start = start,
-                                  .now = [] { return int64_t{1}; }});
+                                  .now = [] { return int64_t{1}; },
+                                  .end_stray_processes = [this] { return EndStrays(); }});
     containers->SetSubnet({"10.210.0.0/16", 1});
     return containers;
   }
@@ -80,6 +83,10 @@ class ContainersFixture : public ::testing::Test {
     Run();
   }
 
+  client::Future<std::vector<Id>> EndStrays() {
+    return agent::EndStrayProcesses({host_.loop, engine_, host_.workers, sensors_});
+  }
+
   client::Future<client::Done> Drain() {
     draining_ = true;
     KEELSON_AWAIT(host_.loop.Sleep(absl::Seconds(2)));
@@ -90,6 +97,7 @@ class ContainersFixture : public ::testing::Test {
   model::RecordTables records_;
   FakeHost host_;
   FakeEngine& engine_ = host_.engine;
+  EngineSensors sensors_{engine_};
   agent::SavedFile plan_{
       host_.loop,
       host_.workers,

@@ -140,6 +140,23 @@ TEST_F(ContainersTest, WhatRanWhenTheEngineWentAwayRunsAgainAfterwards) {
   EXPECT_EQ(engine_.Find(kWeb)->status, "running");
 }
 
+// systemd keeps the agent's requests until the next engine responds, so none of them fails.
+TEST_F(ContainersTest, TheEndOfTheEventsIsEnoughToNoticeARestartOfTheEngine) {
+  Want({Web("a", R"({"image":"nginx"})")});
+  engine_.Exit(kWeb, 0);
+  containers_->OnEventsEnded(absl::OkStatus());
+  Run();
+  EXPECT_EQ(engine_.Find(kWeb)->status, "running");
+}
+
+TEST_F(ContainersTest, AnEngineThatRefusesItsEventsIsNotLost) {
+  Want({Web("a", R"({"image":"nginx"})")});
+  engine_.Exit(kWeb, 0);
+  containers_->OnEventsEnded(absl::UnknownError("forbidden"));
+  Run();
+  EXPECT_EQ(states_["a"].phase, Phase::kComplete);
+}
+
 TEST_F(ContainersTest, AStoppedServiceKeepsItsContainer) {
   model::Allocation wanted = Web("a", R"({"image":"nginx"})");
   Want({wanted});

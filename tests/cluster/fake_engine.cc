@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "base/check.h"
 #include "tests/cluster/fake_replies.h"
 
 namespace keelson::testing {
@@ -53,8 +54,9 @@ client::Future<Reply> FakeEngine::Send(Request request) {
   if (holds_removals_ && asked_.back().starts_with("DELETE /containers/")) {
     return held_removals_.emplace_back(std::move(request), promise).second.GetFuture();
   }
-  absl::StatusOr<Reply> reply = absl::UnavailableError("the engine is away");
+  absl::StatusOr<Reply> reply;
   if (!away_) reply = Answer(request);
+  if (away_) reply = absl::UnavailableError("the engine is away");  // It may have died meanwhile.
   if (times_out_ && request.path.ends_with(*times_out_)) {
     times_out_.reset();
     reply = absl::DeadlineExceededError("the engine did not respond");
@@ -120,7 +122,30 @@ void FakeEngine::FinishRemovals() {
   for (const auto& [request, reply] : std::exchange(held_removals_, {})) reply.Set(Answer(request));
 }
 
+FakeEngine::Processes FakeEngine::ProcessesOf(const std::set<std::string>& ids) const {
+  Processes processes;
+  for (const std::string& id : ids) {
+    const auto found = containers_.find(id);
+    if (found != containers_.end() && Runs(found->second))
+      processes[static_cast<int>(found->second.started_at)] = id;
+    if (strays_.contains(id)) processes[strays_.at(id)] = id;
+  }
+  return processes;
+}
+
+FakeEngine::Processes FakeEngine::Kill(const Processes& processes) {
+  Processes killed;
+  for (const auto& [process, id] : processes) {
+    if (!ProcessesOf({id}).contains(process)) continue;
+    KEELSON_CHECK(strays_.contains(id), "no agent kills a program that the engine knows");
+    strays_.erase(id);
+    killed[process] = id;
+  }
+  return killed;
+}
+
 void FakeEngine::Reboot() {
+  strays_.clear();
   std::vector<std::string> running;
   for (const auto& [id, container] : containers_) {
     if (Runs(container)) running.push_back(container.name);
@@ -282,6 +307,27 @@ Reply FakeEngine::Create(const Request& request) {
   return JsonReply(201, JsonValue::Object({{"Id", JsonValue::Text(id)}}));
 }
 
+Reply FakeEngine::Start(Container& container) {
+  if (Runs(container)) return {304, ""};
+  for (const std::string& volume : VolumesOf(container)) {
+    if (disk_ != nullptr && !disk_->Exists(PathOf(volume)))
+      return ErrorReply(500, PathOf(volume) + ": no such file or directory");
+  }
+  if (const auto source = DanglingBindOf(container, disk_))
+    return ErrorReply(500, "mkdir " + *source + ": file exists");
+  if (!CanJoinNetwork(container))
+    return ErrorReply(409, "cannot join network of a non running container");
+  if (strays_.contains(container.id)) return ErrorReply(500, "id already in use");
+  if (std::exchange(dies_in_start_, false)) {
+    strays_[container.id] = static_cast<int>(++clock_);
+    away_ = true;
+    return {};
+  }
+  container.status = std::exchange(exits_at_start_, false) ? "exited" : "running";
+  CountStart(container);
+  return {204, ""};
+}
+
 Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::string>& path) {
   if (path[1] == "create") return Create(request);
   if (path[1] == "json") {
@@ -306,19 +352,8 @@ Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::st
   const std::string& verb = path[2];
   if (verb == "json") return JsonReply(200, Inspect(container));
   if (verb == "logs") return {200, container.log};
-  if (verb == "start") {
-    if (Runs(container)) return {304, ""};
-    for (const std::string& volume : VolumesOf(container)) {
-      if (disk_ != nullptr && !disk_->Exists(PathOf(volume)))
-        return ErrorReply(500, PathOf(volume) + ": no such file or directory");
-    }
-    if (const auto source = DanglingBindOf(container, disk_))
-      return ErrorReply(500, "mkdir " + *source + ": file exists");
-    if (!CanJoinNetwork(container))
-      return ErrorReply(409, "cannot join network of a non running container");
-    container.status = std::exchange(exits_at_start_, false) ? "exited" : "running";
-    CountStart(container);
-  } else if (verb == "exec") {
+  if (verb == "start") return Start(container);
+  if (verb == "exec") {
     if (!Runs(container)) return ErrorReply(409, "Container " + container.id + " is not running");
     happened_.push_back(request.body);
     return JsonReply(201, JsonValue::Object({{"Id", JsonValue::Text("program")}}));

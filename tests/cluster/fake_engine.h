@@ -47,6 +47,16 @@ class FakeEngine final : public engine::Link {
   // The engine is back, and applies their restart policies. Returns the ids of those that run.
   std::vector<std::string> RestartHaltedContainers();
 
+  // The engine is killed in the next start of a container, after the program has begun to run.
+  // It is then away, and the container has a stray process.
+  void SetDiesInNextStart(bool dies) { dies_in_start_ = dies; }
+  // As agent::Sensors has them. Only stray processes may be killed.
+  using Processes = std::map<int, std::string>;
+  Processes ProcessesOf(const std::set<std::string>& ids) const;
+  Processes Kill(const Processes& processes);
+  // The process id by the id of its container, which may have been removed since.
+  const std::map<std::string, int>& strays() const { return strays_; }
+
   // What happens by itself in containers.
   void Exit(const std::string& name, int64_t code);
   // The next container that is started has exited before any inspection.
@@ -64,6 +74,7 @@ class FakeEngine final : public engine::Link {
 
   // As long as it is away every request fails.
   void SetAway(bool away) { away_ = away; }
+  bool is_away() const { return away_; }
   // While removals are held, a request to remove a container has no effect and no response.
   void HoldRemovals() { holds_removals_ = true; }
   void FinishRemovals();
@@ -109,6 +120,7 @@ class FakeEngine final : public engine::Link {
   engine::Reply OnNetworks(const engine::Request& request, const std::vector<std::string>& path);
   engine::Reply OnVolumes(const engine::Request& request, const std::vector<std::string>& path);
   engine::Reply Create(const engine::Request& request);
+  engine::Reply Start(Container& container);
   bool CanJoinNetwork(const Container& container) const;
   void CountStart(Container& container);
   JsonValue Inspect(const Container& container) const;
@@ -130,7 +142,9 @@ class FakeEngine final : public engine::Link {
   std::string program_output_;
   std::vector<std::string> happened_;
   std::vector<std::string> halted_;
+  std::map<std::string, int> strays_;
   bool away_ = false;
+  bool dies_in_start_ = false;
   bool exits_at_start_ = false;
   bool holds_removals_ = false;
   std::vector<std::pair<engine::Request, client::Promise<engine::Reply>>> held_removals_;

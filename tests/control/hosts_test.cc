@@ -82,6 +82,20 @@ TEST_F(HostsTest, AJobOfARemovedHostDoesNotRunASecondTime) {
   EXPECT_EQ(Value(InspectHost(context_, "h1")).containers, 1);
 }
 
+TEST_F(HostsTest, TheWaitForAJobEndsWithAnUnknownOutcomeIfTheEngineIsKilledInItsStart) {
+  Value(CordonHost(context_, "h1"));
+  Up(Web("good:1"));
+  bool is_killed = false;
+  hosts_[1]->KillEngineInNextStart([&is_killed] { is_killed = true; });
+  const StartedJob job = Value(StartJob(context_, {.service = {shop_, "web"}}));
+  auto started = WaitForJobStart(context_, job);
+  RunUntil([&is_killed] { return is_killed; });
+  hosts_[1]->StartEngine();
+  const absl::Status status = Await(std::move(started)).status();
+  EXPECT_EQ(client::OutcomeOf(status), client::Outcome::kUnknown) << status;
+  EXPECT_THAT(std::string(status.message()), HasSubstr("its outcome is unknown"));
+}
+
 TEST_F(HostsTest, TheWaitForAJobEndsIfTheJobIsRemoved) {
   Up(Web("good:1"));
   for (const char* host : {"h1", "h2"}) Value(CordonHost(context_, host));

@@ -58,6 +58,10 @@ void HostFaults::AddOfEngines() {
                                                                : SimHost::LiveRestore::kNo);
                       Later(500, 50000, [&host] { host.StartEngine(); });
                     }});
+  kinds_.push_back({"engine killed in a start", [this](SimHost& host, SimMember&) {
+                      host.KillEngineInNextStart(
+                          [this, &host] { Later(500, 50000, [&host] { host.StartEngine(); }); });
+                    }});
   kinds_.push_back({"overlay cut", [this](SimHost& host, SimMember&) {
                       for (auto& other : hosts_) {
                         if (other.get() == &host || cluster_.dice().OneIn(5)) continue;
@@ -119,6 +123,7 @@ void HostFaults::HealEverything() {
     host->SetDiskFull(false);
     host->SetEngineDiskMounted(true);
     for (auto& other : hosts_) host->SetOverlayCut(other->name(), false);
+    host->KillEngineInNextStart(nullptr);
     host->StartEngine();
     host->Resume();
     host->Boot();

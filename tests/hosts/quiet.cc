@@ -26,6 +26,7 @@ std::string Quiet::Trouble() const {
 std::string Quiet::TroubleOf(const SimHost& host) const {
   const auto problems = model::ProblemsOf(rules_.truth(), host.name());
   if (!problems.empty()) return absl::StrCat(host.name(), " ", problems.front().message);
+  if (!host.engine().strays().empty()) return host.name() + " has a stray process";
   const auto& containers = rules_.truth().tasks();
   std::set<std::string> there;
   for (const auto& [id, container] : host.engine().containers()) {

@@ -23,6 +23,7 @@ inline constexpr const char* kHostsMustMeet[] = {
     "containers that ended by themselves",
     "containers that found their data",
     "events of engines that were lost",
+    "stray processes that were killed",
     "fault: agent killed",
     "fault: agent paused",
     "fault: container ends",

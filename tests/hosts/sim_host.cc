@@ -66,13 +66,12 @@ class SimHost::HostSensors final : public agent::Sensors {
  public:
   explicit HostSensors(const SimHost& host) : host_(host) {}
 
-  std::set<std::string> WithProcesses(const std::set<std::string>& containers) override {
-    std::set<std::string> found = containers;
-    std::erase_if(found, [this](const std::string& id) {
-      const auto* const container = host_.engine_->Find(id);
-      return container == nullptr || container->status != "running";
-    });
-    return found;
+  agent::Processes ProcessesOf(const std::set<std::string>& containers) override {
+    return host_.engine_->ProcessesOf(containers);
+  }
+  agent::Processes Kill(const agent::Processes& processes) override {
+    host_.cluster_.Count("stray processes that were killed");
+    return host_.engine_->Kill(processes);
   }
   absl::StatusOr<agent::DiskSpace> SpaceAt(const std::string&) override {
     constexpr int64_t kSize = int64_t{1} << 36;
@@ -258,8 +257,13 @@ void SimHost::StopEngine(LiveRestore live_restore) {
   ++engine_stops_;
   engine_->SetAway(true);
   if (live_restore == LiveRestore::kNo) engine_->HaltContainers();
-  // The stream of events ends.
-  if (agent_ != nullptr) agent_->loop->Post([agent = agent_.get()] { agent->host.Resync(); });
+  if (agent_ == nullptr) return;
+  agent_->loop->Post([agent = agent_.get()] { agent->host.OnEngineEventsEnded(absl::OkStatus()); });
+}
+
+void SimHost::KillEngineInNextStart(std::function<void()> killed) {
+  engine_->SetDiesInNextStart(killed != nullptr);
+  on_engine_killed_ = std::move(killed);
 }
 
 void SimHost::StartEngine() {
@@ -357,6 +361,10 @@ client::Future<engine::Reply> SimHost::AskEngine(const std::shared_ptr<AgentLoop
         CheckRequest(request);
         const bool starts = absl::EndsWith(request.path, "/start");
         engine_->Send(request).Then([response](const auto& reply) { response.Set(reply); });
+        if (engine_->is_away()) {
+          StopEngine(LiveRestore::kNo);
+          return std::exchange(on_engine_killed_, nullptr)();
+        }
         if (starts) EndIfBroken(std::vector<std::string>(absl::StrSplit(request.path, '/')).at(2));
       });
   return response.GetFuture();
@@ -367,6 +375,8 @@ void SimHost::CheckRequest(const engine::Request& request) const {
   const bool ends = request.method == "DELETE" || absl::EndsWith(request.path, "/stop");
   if (!ends || path[1] != "containers") return;
   const auto* const container = engine_->Find(path[2]);
+  KEELSON_CHECK(container == nullptr || !engine_->strays().contains(container->id),
+                "no agent removes a container whose program runs unnoticed");
   if (container == nullptr || container->status != "running") return;
   rules_.CheckMayEnd(name_, container->body.Find("Labels")->TextOf("keelson.allocation"));
 }

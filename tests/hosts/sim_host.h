@@ -64,6 +64,9 @@ class SimHost {
   enum class LiveRestore { kNo, kYes };
   // The engine's process ends, and stays away over reboots until StartEngine.
   void StopEngine(LiveRestore live_restore);
+  // The same in the middle of the next start of a container, and then calls `killed`. Null
+  // withdraws that.
+  void KillEngineInNextStart(std::function<void()> killed);
   void StartEngine();
   // While the path is cut, this host's pings of `peer` get no response.
   void SetOverlayCut(const std::string& peer, bool cut);
@@ -132,6 +135,7 @@ class SimHost {
   bool disk_full_ = false;
   bool engine_stopped_ = false;
   int engine_stops_ = 0;
+  std::function<void()> on_engine_killed_;
   std::set<std::string> cut_peers_;
   Instant hangs_until_{};
   Instant engine_busy_until_{};

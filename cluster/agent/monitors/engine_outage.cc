@@ -35,7 +35,7 @@ client::Future<Done> EngineOutage::Update() {
   }
   const auto scan = [this, asked]() -> absl::StatusOr<std::set<std::string>> {
     if (kMutantLiveRestoreIgnored) return std::set<std::string>();
-    return parts_.sensors.WithProcesses(asked);
+    return ContainersOf(parts_.sensors.ProcessesOf(asked));
   };
   const client::EventLoop::Instant last_resync = parts_.containers.last_resync();
   KEELSON_AWAIT_VALUE(alive, parts_.workers.Run(scan));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -29,13 +30,24 @@ enum class PingResult { kNoResponse, kOnlySmallPackets, kOk };
 // kBlocked: the name server responds to the host, but not to the probe target.
 enum class DnsResult { kNoResponse, kBlocked, kOk };
 
+// The engine's id of the container of each process, by process id.
+using Processes = std::map<int, std::string>;
+
+inline std::set<std::string> ContainersOf(const Processes& processes) {
+  std::set<std::string> containers;
+  for (const auto& [process, container] : processes) containers.insert(container);
+  return containers;
+}
+
 // Any thread. Every function may block.
 class Sensors {
  public:
   virtual ~Sensors() = default;
 
-  // Returns those of `containers`, by the engine's ids, that have a process.
-  virtual std::set<std::string> WithProcesses(const std::set<std::string>& containers) = 0;
+  virtual Processes ProcessesOf(const std::set<std::string>& containers) = 0;
+
+  // Sends SIGKILL to those of `processes` that are still in their containers, and returns them.
+  virtual Processes Kill(const Processes& processes) = 0;
 
   // Describes the file system that contains `path`.
   virtual absl::StatusOr<DiskSpace> SpaceAt(const std::string& path) = 0;

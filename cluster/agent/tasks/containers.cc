@@ -32,6 +32,14 @@ bool HasTimedOut(const Task& task) {
   return task.desired && task.observed.failure && task.observed.failure->timed_out;
 }
 
+// Call it once the container has no stray process. Returns whether the task has changed.
+bool EndDoubt(Task& task) {
+  if (task.observed.last_start != LastStart::kInDoubt || task.progress == Task::Progress::kActing)
+    return false;
+  task.observed.last_start = LastStart::kLost;
+  return true;
+}
+
 // `kvctl cp` and `volumes_from` need the mounts of a stopped container too. The gate of a running
 // one has no link after a downgrade.
 void OpenGateUnlessStarting(const Task& task, const StartGates& gates) {
@@ -111,6 +119,8 @@ void Containers::SetDesired(const Allocations& desired, Source source, Allocatio
       // A reboot ends the containers of services, which must then run again.
       task.observed.may_have_run =
           allocation.is_job() || (!rebooted_ && MayRunOnlyOnce(*allocation.spec));
+      // A power loss may have come between the start of a program and the engine's record of it.
+      if (rebooted_) task.observed.last_start = LastStart::kLost;
     }
     task.desired = allocation;
     task.desired->stopped |= held_.contains(id);
@@ -234,6 +244,7 @@ Background Containers::Act(Id id, Action action) {
   Task& task = *tasks_.Find(id);
   KEELSON_CHECK(task.progress == Task::Progress::kIdle, "a task runs one action at a time");
   task.progress = Task::Progress::kActing;
+  task.engine_has_ended = false;
   KEELSON_AWAIT_RESULT(result, Begin(id, action));
   tasks_.Acting(id).progress = Task::Progress::kIdle;
   task.starting = false;
@@ -305,6 +316,7 @@ void Containers::RecordFailure(const Id& id, Action action, const absl::Status& 
   observed.failure = Failure{refused ? Failure::Kind::kRefused : Failure::Kind::kTransient,
                              std::string(error.message())};
   if (absl::IsDeadlineExceeded(error)) observed.failure->timed_out = action;
+  may_have_strays_ |= action == Action::kStart;  // One may have appeared after the last search.
   events_.log.Warn(
       action == Action::kCreate ? "can't create a container" : "can't change a container", error,
       JsonObject().Text("container", id.str()));
@@ -356,8 +368,33 @@ void Containers::Resync() {
   if (!std::exchange(resyncing_, true)) scope_.Spawn(RunResync());
 }
 
+// systemd keeps the requests for an engine that restarts until the next one is ready. The end of
+// the stream may therefore be the only sign of a restart.
+void Containers::OnEventsEnded(const absl::Status& status) {
+  if (status.ok()) {
+    OnEngineLost(absl::UnavailableError("the container engine has ended its stream of events"));
+  } else if (!engine::IsEngineError(status)) {
+    OnEngineLost(status);
+  }
+  Resync();
+}
+
+// The search comes first, so that no container is reported as stopped while its program runs. It
+// is repeated if the engine is lost in the meantime, because a start may have been in progress.
+client::Future<Done> Containers::RefreshAfterStrays() {
+  do {
+    lost_during_resync_ = false;
+    if (std::exchange(may_have_strays_, false) && events_.end_stray_processes) {
+      KEELSON_AWAIT_VALUE(affected, events_.end_stray_processes());
+      for (const Id& id : affected) tasks_.FindOrAdd(id).observed.last_start = LastStart::kLost;
+    }
+    KEELSON_AWAIT_OK(tasks_.RefreshAll());
+  } while (lost_during_resync_);
+  co_return Done();
+}
+
 Background Containers::RunResync() {
-  KEELSON_AWAIT_RESULT(refreshed, tasks_.RefreshAll());
+  KEELSON_AWAIT_RESULT(refreshed, RefreshAfterStrays());
   resyncing_ = false;
   if (!refreshed.ok()) {
     OnEngineLost(refreshed.status());
@@ -374,7 +411,11 @@ Background Containers::RunResync() {
   engine_ = Engine::kUp;
   engine_error_ = absl::OkStatus();
   last_resync_ = parts_.loop.Now();
-  for (const Id& id : tasks_.Ids()) tasks_.Find(id)->name_not_restored = false;
+  for (const Id& id : tasks_.Ids()) {
+    Task& task = *tasks_.Find(id);
+    task.name_not_restored = false;
+    if (!may_have_strays_) EndDoubt(task);
+  }
   ReconcileAll();
   RemoveUnusedNetworks();
 }
@@ -386,8 +427,10 @@ Background Containers::Inspect(std::string container) {
 
 void Containers::MarkEnded(const Id& id) {
   Task* const task = tasks_.Find(id);
-  if (task == nullptr || !task->observed.container || !task->observed.container->is_active())
-    return;
+  if (task == nullptr || !task->observed.container) return;
+  // An engine that merely hangs may still carry out the start.
+  if (absl::IsUnavailable(engine_error_) && EndDoubt(*task)) return Reconcile(id);
+  if (!task->observed.container->is_active()) return;
   if (!std::exchange(task->observed.ended_unseen, true)) OnTaskChanged(id);
 }
 
@@ -401,6 +444,10 @@ void Containers::GiveUp(const Id& id) {
 
 void Containers::OnEngineLost(const absl::Status& error) {
   engine_error_ = error;
+  may_have_strays_ = lost_during_resync_ = true;
+  if (absl::IsUnavailable(error)) {
+    for (const Id& id : tasks_.Ids()) tasks_.Find(id)->engine_has_ended = true;
+  }
   if (!engine_is_up()) return;
   engine_ = Engine::kDown;
   events_.log.Warn("lost the container engine", error);
@@ -408,9 +455,7 @@ void Containers::OnEngineLost(const absl::Status& error) {
   if (live_restore_) return;
   for (const Id& id : tasks_.Ids()) {
     Observed& observed = tasks_.Find(id)->observed;
-    if (observed.container && observed.container->run == engine::Container::Run::kRunning) {
-      observed.interrupted = true;
-    }
+    if (observed.container && observed.container->is_active()) observed.interrupted = true;
   }
 }
 

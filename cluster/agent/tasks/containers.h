@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cluster/agent/agent_log.h"
 #include "cluster/agent/files/log_keeper.h"
@@ -37,6 +38,8 @@ class Containers {
     std::function<int64_t()> now = {};  // milliseconds since 1970
     AgentLog log = {};
     TaskTable::OnExit exited = {};
+    // EndStrayProcesses. It may be null.
+    std::function<client::Future<std::vector<Id>>()> end_stray_processes = {};
   };
 
   Containers(const Parts& parts, Events events);
@@ -73,6 +76,8 @@ class Containers {
 
   // Reads all containers from the engine, unless a resync is in progress.
   void Resync();
+  // The stream of events has ended with this status, or could not be opened.
+  void OnEventsEnded(const absl::Status& status);
   // The engine has reported a change of this container.
   void OnEngineEvent(const std::string& container, std::optional<int64_t> exit_code = {});
   // A request has got no response. No action begins until a resync succeeds.
@@ -120,6 +125,7 @@ class Containers {
   Background ProbeOnce(Id id, Task& task);
   Background StopIfDataIsGone(model::Allocation allocation, engine::Container container);
   Background RunResync();
+  client::Future<Done> RefreshAfterStrays();
   Background Inspect(std::string container);
   void RemoveUnusedNetworks();
 
@@ -138,6 +144,8 @@ class Containers {
   absl::Status engine_error_;
   bool live_restore_ = false;  // containers outlive the engine
   bool resyncing_ = false;
+  bool lost_during_resync_ = false;
+  bool may_have_strays_ = true;  // the next resync searches for stray processes
   client::EventLoop::Instant last_resync_;
   Scope scope_;
 };

@@ -182,7 +182,8 @@ void UpdateFinalExit(const std::optional<model::Allocation>& desired, Observed& 
   const bool is_job = desired && desired->is_job();
   if (is_job) observed.interrupted = false;
   if (!IsGoneOrGoing(observed.container)) {
-    observed.may_have_run = is_job && observed.container->run != Container::Run::kCreated;
+    observed.may_have_run = is_job && (observed.container->run != Container::Run::kCreated ||
+                                       observed.last_start == LastStart::kLost);
   } else if (std::exchange(observed.may_have_run, false) && !observed.final_exit_code) {
     observed.final_exit_code = observed.last_exit_code.value_or(kUnknownExitCode);
   }
@@ -220,6 +221,8 @@ Action Decide(const std::optional<model::Allocation>& desired, const Observed& o
   const Action start = must_recreate ? Action::kRemove : Action::kStart;
   switch (container.run) {
     case Container::Run::kCreated:
+      if (desired->is_job() && observed.last_start != LastStart::kKnown)
+        return observed.last_start == LastStart::kLost ? Action::kRemove : Action::kNone;
       return IsCreateOnly(desired) ? Action::kNone : start;
     case Container::Run::kRunning:
       if (observed.unhealthy) return Action::kStopUnhealthy;
@@ -259,13 +262,20 @@ model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
     status.cpus = observed.usage.cpus;
   }
   const std::optional<int64_t> final_exit_code = FinalExitCodeOf(observed);
-  if (desired && !desired->stopped && final_exit_code && IsGoneOrGoing(container)) {
+  const bool should_run = desired && !desired->stopped;
+  if (should_run && final_exit_code && IsGoneOrGoing(container)) {
     status.exit_code = *final_exit_code;
     DescribeExited({.exit_code = *final_exit_code}, observed, status);
+  } else if (container && !should_run && observed.last_start == LastStart::kInDoubt) {
+    status.phase = Phase::kStopping;
+  } else if (container && observed.restart_is_stuck) {
+    status.phase = should_run ? Phase::kStarting : Phase::kStopping;
+    status.health = Health::kFailing;
+    status.message = "Docker is stuck in a restart of the container; restart Docker on the host";
   } else if (observed.failure) {
     DescribeFailure(*observed.failure, observed.failures, status);
   } else if (container) {
-    DescribeContainer(*container, observed, desired && !desired->stopped, status);
+    DescribeContainer(*container, observed, should_run, status);
     if (desired && status.message == kNotResponding)
       DescribeProbe(*desired->spec, observed, status);
   } else {

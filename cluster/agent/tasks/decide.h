@@ -37,6 +37,13 @@ enum class SharedNetwork {
   kOwnerReplaced,   // The container names its owner by id, so it must be created again.
 };
 
+// An engine that is killed during a start does not know whether the program runs.
+enum class LastStart {
+  kKnown,
+  kInDoubt,  // The request has no response, so the program may be running.
+  kLost,     // The program may have run. It no longer does, unless the engine says so.
+};
+
 // Why the last action failed.
 struct Failure {
   enum class Kind {
@@ -68,6 +75,9 @@ struct Observed {
   std::optional<int64_t> final_exit_code = {};
   // The container may have started. If it vanishes before its exit is seen, it is not replaced.
   bool may_have_run = false;
+  // The engine has reported the container as restarting for longer than it ever delays a restart.
+  bool restart_is_stuck = false;
+  LastStart last_start = LastStart::kKnown;
   // The kernel has no process of the container, and the engine is not there to say why.
   bool ended_unseen = false;
   // The readiness probe has not passed although the container has run for kProbeTimeout.

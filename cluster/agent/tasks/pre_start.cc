@@ -13,10 +13,6 @@ bool RunsInSlot(const model::InitContainer& step, const model::SlotId& slot) {
   return step.per_replica || slot.is_global() || slot.number == 1;
 }
 
-std::string StepNameOf(const std::string& service_container) {
-  return absl::StrCat("keelson-pre-start-", service_container.substr(0, 32));
-}
-
 model::ServiceSpec StepSpecOf(const model::InitContainer& step, const model::ServiceSpec& service) {
   const model::Hook& own = step.process;
   model::ServiceSpec spec{.image = step.image,
@@ -70,6 +66,10 @@ client::Future<Done> RunPreStartStep(const PreStart& run, size_t index) {
 }
 
 }  // namespace
+
+std::string StepNameOf(const std::string& service_container) {
+  return absl::StrCat("keelson-pre-start-", service_container.substr(0, 32));
+}
 
 bool NeedsPreStart(const model::Allocation& allocation, const engine::Container& container) {
   const auto runs = [&allocation](const auto& step) { return RunsInSlot(step, allocation.slot); };

@@ -14,6 +14,9 @@ namespace keelson::agent {
 // Whether a step has to run before `container` starts.
 bool NeedsPreStart(const model::Allocation& allocation, const engine::Container& container);
 
+// The name of the container that runs the steps, by the id of the service's container.
+std::string StepNameOf(const std::string& service_container);
+
 struct PreStart {  // the references outlive the run
   client::EventLoop loop;
   engine::Link& link;

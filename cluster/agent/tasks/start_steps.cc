@@ -77,6 +77,14 @@ client::Future<bool> BootWouldPinVolume(engine::Link& link, const Volumes& volum
   co_return false;
 }
 
+// The start stays in doubt until the engine refuses it, or until the caller has seen its result.
+client::Future<Done> RequestStart(engine::Link& link, Task& task, std::string container) {
+  task.observed.last_start = LastStart::kInDoubt;
+  KEELSON_AWAIT_RESULT(started, link.Run(engine::StartContainer(container)));
+  if (engine::IsEngineError(started.status())) task.observed.last_start = LastStart::kKnown;
+  co_return started;
+}
+
 }  // namespace
 
 bool HasDataToLose(const model::Allocation& allocation, const Volumes::Data& data) {
@@ -423,26 +431,30 @@ StartSteps::Result StartSteps::GuardLock(Attempt& attempt) {
 
 StartSteps::Result StartSteps::StartContainer(Attempt& attempt) {
   Task& task = parts_.tasks.Acting(attempt.allocation.id);
+  // The engine's end may have stopped a `pre_start` step, or have left a former writer running.
+  if (task.engine_has_ended) co_return absl::CancelledError("the engine has ended meanwhile");
   if (const Task* const owner = NetworkOwnerOf(task, parts_.tasks))
     task.joined_start = owner->observed.container->started_at;
   // Without an activity, the container would be reported as started before its hooks have run.
   if (!attempt.allocation.spec->post_start.empty())
     parts_.tasks.SetActivity(attempt.allocation.id, "starting the container");
-  KEELSON_AWAIT_RESULT(started, parts_.link.Run(engine::StartContainer(attempt.container->id)));
+  KEELSON_AWAIT_RESULT(started, RequestStart(parts_.link, task, attempt.container->id));
   if (engine::ClassifyStartFailure(started.status()) == engine::StartFailure::kNoNetwork &&
       engine::HasOwnNetworkStack(*attempt.allocation.spec)) {
     KEELSON_AWAIT_OK(CreateNetworks(attempt));
     KEELSON_AWAIT_OK(parts_.networks.Reconnect(attempt.allocation, *attempt.container));
-    KEELSON_AWAIT_RESULT(again, parts_.link.Run(engine::StartContainer(attempt.container->id)));
+    KEELSON_AWAIT_RESULT(again, RequestStart(parts_.link, task, attempt.container->id));
     started = again;
   }
   if (NamesGate(started.status().ToString())) {
     // The data has become ephemeral, or the engine cannot see the agent's --run-dir.
     parts_.files.gates().Remove(attempt.allocation.id);
-    KEELSON_AWAIT_RESULT(again, parts_.link.Run(engine::StartContainer(attempt.container->id)));
+    KEELSON_AWAIT_RESULT(again, RequestStart(parts_.link, task, attempt.container->id));
     started = again;
   }
+  if (absl::IsUnavailable(started.status())) co_return started.status();
   KEELSON_AWAIT_OK(parts_.tasks.Refresh(attempt.container->id));
+  task.observed.last_start = LastStart::kKnown;
   if (started.ok()) co_return Next::kContinue;
   const engine::StartFailure failure = engine::ClassifyStartFailure(started.status());
   if (failure == engine::StartFailure::kHostPortInUse ||

@@ -21,6 +21,15 @@ bool FailsOnlyForAPause(const Container& before, const Container& now) {
          absl::StrContains(now.last_check, "paused");
 }
 
+// If Docker is killed while it restarts a container, the next one can neither start, stop nor
+// remove it. Docker's longest delay is one minute.
+bool IsStuckInRestart(const Container& container, int64_t now) {
+  absl::Time finished;
+  return container.run == Container::Run::kRestarting &&
+         absl::ParseTime(absl::RFC3339_full, container.finished_at, &finished, nullptr) &&
+         absl::FromUnixMillis(now) - finished > absl::Minutes(2);
+}
+
 // The ports that the engine forwards from the gateway address: see ContainerOptions.
 std::map<model::PortId, int64_t> ForwardedPorts(const Container& container,
                                                 const HostSubnet& subnet) {
@@ -135,6 +144,7 @@ void TaskTable::Record(const Id& id, const Container& container) {
   Observed& observed = task.observed;
   const std::optional<Container> before = std::exchange(observed.container, container);
   observed.ended_unseen = false;
+  observed.restart_is_stuck = IsStuckInRestart(container, events_.now());
   if (before && FailsOnlyForAPause(*before, container)) observed.container->health = before->health;
   // A short run can begin and end between two inspections.
   const bool has_exited = before && container.run == Container::Run::kExited;

@@ -34,6 +34,7 @@ struct Task {
   Progress progress = Progress::kIdle;
   bool probing = false;
   bool starting = false;           // the present action is about to start the container
+  bool engine_has_ended = false;   // since the present action began
   bool removing = false;           // the engine is removing the container
   bool renaming = false;           // another task is renaming the container
   bool name_not_restored = false;  // RestoreName has failed since the last resync

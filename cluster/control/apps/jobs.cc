@@ -128,6 +128,10 @@ absl::StatusOr<std::optional<TaskLocation>> PollJob(const model::ClusterView& vi
           absl::StrCat(job.id.name, " has completed, but its container was removed on its host")));
     }
     if (state.failing()) return absl::FailedPreconditionError(state.message);
+    if (state.phase == model::Phase::kFailed && !state.refused()) {
+      return client::WithOutcome(absl::AbortedError(absl::StrCat(job.id.name, ": ", state.message)),
+                                 client::Outcome::kUnknown);
+    }
     if (reason->empty()) *reason = state.message;
   }
   if (const model::RolloutStatus* const status = FindRolloutStatus(view, job.id.app)) {

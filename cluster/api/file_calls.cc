@@ -85,7 +85,7 @@ absl::Status WithContainer(const Volumes& volumes, const v1::FilesPlace& place,
   const auto helper = CreateHelperFor(volumes, place.volume());
   if (!helper.ok()) return helper.status();
   absl::Status copied = copy(*helper, absl::StrCat("/", kVolumeMountName, "/", place.path()));
-  volumes.docker.Run(engine::RemoveContainer(*helper, engine::IfRunning::kKill)).IgnoreError();
+  volumes.docker.Run(engine::RemoveTemporaryContainer(*helper)).IgnoreError();
   return copied;
 }
 

@@ -13,6 +13,7 @@
 #include "cluster/agent/network/host_links.h"
 #include "cluster/api/skopeo_pull.h"
 #include "cluster/discovery/index_reads.h"
+#include "cluster/drivers/engine/container_api.h"
 #include "cluster/drivers/engine/logins.h"
 #include "cluster/drivers/engine/system_api.h"
 #include "cluster/drivers/rsync/listing.h"
@@ -369,6 +370,7 @@ void HostAgent::WatchEngine() {
     loop_.Post([this, event] { host_.OnEngineEvent(event); });
   };
   while (true) {
+    engine::RemoveHelperContainers(docker_).IgnoreError();  // The agent or the engine is new.
     const absl::Status status = engine::WatchContainers(docker_, engine::kAllocationLabel, forward);
     loop_.Post([this, status] { host_.OnEngineEventsEnded(status); });
     absl::SleepFor(absl::Seconds(1));

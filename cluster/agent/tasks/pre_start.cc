@@ -95,7 +95,7 @@ client::Future<Done> RunPreStartSteps(PreStart run) {
 
 client::Future<Done> RemovePreStartStep(engine::Link& link, std::string service_container) {
   const std::string name = StepNameOf(service_container);
-  KEELSON_AWAIT_RESULT(removed, link.Run(engine::RemoveContainer(name, engine::IfRunning::kKill)));
+  KEELSON_AWAIT_RESULT(removed, link.Run(engine::RemoveTemporaryContainer(name)));
   if (!removed.ok() && !absl::IsNotFound(removed.status())) co_return removed.status();
   co_return Done();
 }

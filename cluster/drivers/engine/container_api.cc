@@ -4,9 +4,12 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 
 namespace keelson::engine {
 namespace {
+
+constexpr char kHelperLabel[] = "keelson.helper";
 
 Request ContainerRequest(std::string method, const std::string& container, const char* suffix) {
   return {.method = std::move(method), .path = absl::StrCat("/containers/", container, suffix)};
@@ -50,6 +53,7 @@ Operation<std::string> CreateHelperContainer(const std::string& image, const Hel
   const JsonValue body = JsonValue::Object(
       {{"Image", JsonValue::Text(image)},
        {"Entrypoint", JsonValue::Texts({"never"})},
+       {"Labels", LabelsBody({{kHelperLabel, "true"}})},
        {"HostConfig", JsonValue::Object({{"Mounts", JsonValue::Array({mounted})}})}});
   return Query({.method = "POST", .path = "/containers/create", .body = ToJson(body)},
                [](const JsonValue& created) { return created.TextOf("Id"); });
@@ -105,6 +109,20 @@ Operation<client::Done> RemoveContainer(const std::string& container, IfRunning 
   Request request = ContainerRequest("DELETE", container, "");
   if (if_running == IfRunning::kKill) request.query = {{"force", "1"}};
   return Command(std::move(request));
+}
+
+Operation<client::Done> RemoveTemporaryContainer(const std::string& container) {
+  Request request = ContainerRequest("DELETE", container, "");
+  request.query = {{"force", "1"}, {"v", "1"}};
+  return Command(std::move(request));
+}
+
+absl::Status RemoveHelperContainers(const Docker& docker) {
+  KEELSON_TRY_VALUE(helpers, docker.Run(ListContainers(kHelperLabel)));
+  absl::Status status;
+  for (const ContainerSummary& helper : helpers)
+    status.Update(docker.Run(RemoveTemporaryContainer(helper.id)).status());
+  return status;
 }
 
 absl::Status ReadLogs(const Docker& docker, const std::string& container, const LogQuery& query,

@@ -66,6 +66,13 @@ Operation<std::string> ReadLastOutput(const std::string& container);
 
 enum class IfRunning { kFail, kKill };
 Operation<client::Done> RemoveContainer(const std::string& container, IfRunning if_running);
+// Also removes the anonymous volumes that the engine has created for the container's image. Volumes
+// that were mounted by name stay, and so do those that another container uses.
+Operation<client::Done> RemoveTemporaryContainer(const std::string& container);
+
+// Removes all helper containers, and blocks meanwhile. One that remains after the end of an agent
+// or of the engine would keep its volume from being removed.
+absl::Status RemoveHelperContainers(const Docker& docker);
 
 // The functions below stream, and block until the stream ends.
 

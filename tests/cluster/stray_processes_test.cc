@@ -75,6 +75,9 @@ TEST_F(StrayProcessesTest, TheProgramOfAPreStartStepEndsBeforeTheStepRunsAgain) 
   EXPECT_FALSE(engine_.strays().contains(engine_.Find(kWeb)->id));
   RestartEngine();
   EXPECT_THAT(engine_.strays(), ::testing::IsEmpty());
+  EXPECT_EQ(states_["a"].message, "running pre_start step 1");
+  Want({});  // The wait for the step would otherwise outlive the test.
+  Run(absl::Seconds(1));
 }
 
 TEST_F(StrayProcessesTest, AJobDoesNotRunASecondTime) {

@@ -177,7 +177,8 @@ Background Host::RunFromLocalState() {
     }
   }
   KEELSON_AWAIT(loop_.Sleep(std::max(deadline - loop_.Now(), absl::ZeroDuration())));
-  if (cache_.is_complete()) co_return;
+  // The view is also incomplete while it is read again, for example to narrow it.
+  if (cache_.is_complete() || has_desired_state_) co_return;
   events_.log.Warn("the store does not respond; running the last known desired state");
   containers_.SetDesired(desired_.local().allocations, Containers::Source::kLocalState);
 }

@@ -10,6 +10,7 @@ namespace keelson::engine {
 namespace {
 
 constexpr char kHelperLabel[] = "keelson.helper";
+constexpr char kHelperEntrypoint[] = "never";
 
 Request ContainerRequest(std::string method, const std::string& container, const char* suffix) {
   return {.method = std::move(method), .path = absl::StrCat("/containers/", container, suffix)};
@@ -34,11 +35,24 @@ std::vector<ContainerSummary> ReadSummaries(const JsonValue& list) {
   return summaries;
 }
 
+// The label alone is not enough, because a container inherits the labels of its image.
+std::vector<std::string> ReadHelperIds(const JsonValue& list) {
+  std::vector<std::string> ids;
+  for (const JsonValue& item : list.items) {
+    if (item.TextOf("State") == "created" && item.TextOf("Command") == kHelperEntrypoint)
+      ids.push_back(item.TextOf("Id"));
+  }
+  return ids;
+}
+
+Request ListRequest(const std::string& label) {
+  return {.path = "/containers/json", .query = {{"all", "1"}, LabelFilter(label)}};
+}
+
 }  // namespace
 
 Operation<std::vector<ContainerSummary>> ListContainers(const std::string& label) {
-  return Query({.path = "/containers/json", .query = {{"all", "1"}, LabelFilter(label)}},
-               ReadSummaries);
+  return Query(ListRequest(label), ReadSummaries);
 }
 
 Operation<Container> InspectContainer(const std::string& container) {
@@ -52,7 +66,7 @@ Operation<std::string> CreateHelperContainer(const std::string& image, const Hel
                                                {"Target", JsonValue::Text(mount.target)}});
   const JsonValue body = JsonValue::Object(
       {{"Image", JsonValue::Text(image)},
-       {"Entrypoint", JsonValue::Texts({"never"})},
+       {"Entrypoint", JsonValue::Texts({kHelperEntrypoint})},
        {"Labels", LabelsBody({{kHelperLabel, "true"}})},
        {"HostConfig", JsonValue::Object({{"Mounts", JsonValue::Array({mounted})}})}});
   return Query({.method = "POST", .path = "/containers/create", .body = ToJson(body)},
@@ -118,10 +132,10 @@ Operation<client::Done> RemoveTemporaryContainer(const std::string& container) {
 }
 
 absl::Status RemoveHelperContainers(const Docker& docker) {
-  KEELSON_TRY_VALUE(helpers, docker.Run(ListContainers(kHelperLabel)));
+  KEELSON_TRY_VALUE(helpers, docker.Run(Query(ListRequest(kHelperLabel), ReadHelperIds)));
   absl::Status status;
-  for (const ContainerSummary& helper : helpers)
-    status.Update(docker.Run(RemoveTemporaryContainer(helper.id)).status());
+  for (const std::string& helper : helpers)
+    status.Update(docker.Run(RemoveTemporaryContainer(helper)).status());
   return status;
 }
 

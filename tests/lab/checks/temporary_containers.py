@@ -49,6 +49,10 @@ volumes:
 """)
     project.up()
     project.kvctl("exec", "db", "truncate", "-s", "20G", "/rows/sparse")
+    # A container inherits the labels of its image.
+    lab.give_image("labelled:1", lab.directory / "image", "ENV PATH=/bin", "LABEL keelson.helper=true", to=host)
+    host.docker("run", "--detach", "--name", "running", "--network", "none", "labelled:1", "tail", "-f", "/dev/null")
+    host.docker("create", "--name", "created", "--network", "none", "labelled:1", "true")
 
     def users() -> int:
         return len(host.docker("ps", "--all", "--quiet", "--filter", "volume=cutoff_rows").split())
@@ -60,4 +64,8 @@ volumes:
         require(copy.result().returncode != 0, "the interrupted copy reports success")
     wait_until("the helper container is removed", lambda: users() == 1, 20)
     project.kvctl("down", "--volumes")
+    left = sorted(host.docker("ps", "--all", "--format", "{{.Names}}", "--filter", "label=keelson.helper").split())
+    require(left == ["created", "running"], f"only these containers of a user's image are left: {left}")
+    host.docker("rm", "--force", *left)
+    host.docker("rmi", "labelled:1")
     return ""

@@ -4,7 +4,7 @@ keelson_compile_quickly()
 keelson_library(keelson_stored_files SRCS files/manifest.cc files/stored_file.cc DEPS keelson_model keelson_client_core)
 keelson_library(keelson_agent
   SRCS monitors/agent_metrics.cc tasks/container_names.cc tasks/containers.cc tasks/decide.cc
-       tasks/desired_allocations.cc monitors/disk_monitor.cc monitors/engine_monitor.cc
+       tasks/desired_allocations.cc tasks/engine_sync.cc monitors/disk_monitor.cc monitors/engine_monitor.cc
        monitors/engine_outage.cc monitors/stray_processes.cc monitors/peer_probes.cc tasks/exclusive_locks.cc network/external_networks.cc
        leader/duty.cc leader/failover_limiter.cc leader/fenced_writer.cc leader/file_collector.cc files/files.cc
        monitors/foreign_ports.cc volumes/former_writer.cc store/heartbeat.cc tasks/hooks.cc host.cc

@@ -112,6 +112,19 @@ TEST_F(PreStartTest, TheContainerStartsOnlyAfterItsStepHasSucceeded) {
   EXPECT_EQ(engine_.Find(step), nullptr);
 }
 
+// A program may exit with 0 on the SIGTERM of an engine that stops, without having finished.
+TEST_F(PreStartTest, AStepRunsAgainIfTheEngineHasRestartedMeanwhile) {
+  Want({Web("a", kWithStep)});
+  const std::string step = "keelson-pre-start-" + engine_.Find(kWeb)->id.substr(0, 32);
+  engine_.Exit(step, 0);
+  containers_->OnEventsEnded(absl::OkStatus());
+  Run(absl::Seconds(1));
+  ASSERT_EQ(engine_.Find(kWeb)->starts, 0);
+  engine_.Exit(step, 0);
+  Run(absl::Seconds(1));
+  EXPECT_TRUE(states_.at("a").running);
+}
+
 TEST_F(PreStartTest, AStepEndsWithItsAllocation) {
   Want({Web("a", kWithStep)});
   const std::string step = "keelson-pre-start-" + engine_.Find(kWeb)->id.substr(0, 32);

@@ -1,7 +1,6 @@
 #include "cluster/agent/monitors/stray_processes.h"
 
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>

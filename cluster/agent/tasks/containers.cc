@@ -32,14 +32,6 @@ bool HasTimedOut(const Task& task) {
   return task.desired && task.observed.failure && task.observed.failure->timed_out;
 }
 
-// Call it once the container has no stray process. Returns whether the task has changed.
-bool EndDoubt(Task& task) {
-  if (task.observed.last_start != LastStart::kInDoubt || task.progress == Task::Progress::kActing)
-    return false;
-  task.observed.last_start = LastStart::kLost;
-  return true;
-}
-
 // `kvctl cp` and `volumes_from` need the mounts of a stopped container too. The gate of a running
 // one has no link after a downgrade.
 void OpenGateUnlessStarting(const Task& task, const StartGates& gates) {
@@ -73,10 +65,13 @@ Containers::Containers(const Parts& parts, Events events)
       networks_(parts.loop, parts.link),
       start_({parts.loop, parts.link, tasks_, parts.files, parts.volumes, networks_},
              events_.start),
-      last_resync_(parts.loop.Now()) {}
+      sync_(parts.loop, tasks_,
+            {.synced = [this] { OnSynced(); },
+             .end_stray_processes = events_.end_stray_processes,
+             .log = events_.log}) {}
 
 void Containers::SetEngine(const engine::SystemInfo& system) {
-  live_restore_ = system.live_restore;
+  sync_.SetLiveRestore(system.live_restore);
   start_.SetEngine(system);
 }
 
@@ -316,7 +311,7 @@ void Containers::RecordFailure(const Id& id, Action action, const absl::Status& 
   observed.failure = Failure{refused ? Failure::Kind::kRefused : Failure::Kind::kTransient,
                              std::string(error.message())};
   if (absl::IsDeadlineExceeded(error)) observed.failure->timed_out = action;
-  may_have_strays_ |= action == Action::kStart;  // One may have appeared after the last search.
+  if (action == Action::kStart) sync_.OnStartFailed();
   events_.log.Warn(
       action == Action::kCreate ? "can't create a container" : "can't change a container", error,
       JsonObject().Text("container", id.str()));
@@ -364,58 +359,7 @@ Background Containers::StopIfDataIsGone(model::Allocation allocation, engine::Co
   KEELSON_AWAIT(tasks_.Refresh(container.id));
 }
 
-void Containers::Resync() {
-  if (!std::exchange(resyncing_, true)) scope_.Spawn(RunResync());
-}
-
-// systemd keeps the requests for an engine that restarts until the next one is ready. The end of
-// the stream may therefore be the only sign of a restart.
-void Containers::OnEventsEnded(const absl::Status& status) {
-  if (status.ok()) {
-    OnEngineLost(absl::UnavailableError("the container engine has ended its stream of events"));
-  } else if (!engine::IsEngineError(status)) {
-    OnEngineLost(status);
-  }
-  Resync();
-}
-
-// The search comes first, so that no container is reported as stopped while its program runs. It
-// is repeated if the engine is lost in the meantime, because a start may have been in progress.
-client::Future<Done> Containers::RefreshAfterStrays() {
-  do {
-    lost_during_resync_ = false;
-    if (std::exchange(may_have_strays_, false) && events_.end_stray_processes) {
-      KEELSON_AWAIT_VALUE(affected, events_.end_stray_processes());
-      for (const Id& id : affected) tasks_.FindOrAdd(id).observed.last_start = LastStart::kLost;
-    }
-    KEELSON_AWAIT_OK(tasks_.RefreshAll());
-  } while (lost_during_resync_);
-  co_return Done();
-}
-
-Background Containers::RunResync() {
-  KEELSON_AWAIT_RESULT(refreshed, RefreshAfterStrays());
-  resyncing_ = false;
-  if (!refreshed.ok()) {
-    OnEngineLost(refreshed.status());
-    co_return;
-  }
-  if (engine_ == Engine::kDown) {
-    for (const Id& id : tasks_.Ids()) {
-      // A later exit of a container that has outlived the outage is its own.
-      Observed& observed = tasks_.Find(id)->observed;
-      if (observed.container && observed.container->is_active() && !observed.failure)
-        observed.interrupted = false;
-    }
-  }
-  engine_ = Engine::kUp;
-  engine_error_ = absl::OkStatus();
-  last_resync_ = parts_.loop.Now();
-  for (const Id& id : tasks_.Ids()) {
-    Task& task = *tasks_.Find(id);
-    task.name_not_restored = false;
-    if (!may_have_strays_) EndDoubt(task);
-  }
+void Containers::OnSynced() {
   ReconcileAll();
   RemoveUnusedNetworks();
 }
@@ -428,8 +372,7 @@ Background Containers::Inspect(std::string container) {
 void Containers::MarkEnded(const Id& id) {
   Task* const task = tasks_.Find(id);
   if (task == nullptr || !task->observed.container) return;
-  // An engine that merely hangs may still carry out the start.
-  if (absl::IsUnavailable(engine_error_) && EndDoubt(*task)) return Reconcile(id);
+  if (sync_.EndDoubtIfEngineEnded(*task)) return Reconcile(id);
   if (!task->observed.container->is_active()) return;
   if (!std::exchange(task->observed.ended_unseen, true)) OnTaskChanged(id);
 }
@@ -440,23 +383,6 @@ void Containers::GiveUp(const Id& id) {
   if (source_ != Source::kStore || unreadable_.contains(id)) return;
   task->observed.container.reset();
   Reconcile(id);
-}
-
-void Containers::OnEngineLost(const absl::Status& error) {
-  engine_error_ = error;
-  may_have_strays_ = lost_during_resync_ = true;
-  if (absl::IsUnavailable(error)) {
-    for (const Id& id : tasks_.Ids()) tasks_.Find(id)->engine_has_ended = true;
-  }
-  if (!engine_is_up()) return;
-  engine_ = Engine::kDown;
-  events_.log.Warn("lost the container engine", error);
-  // An engine without live-restore stops its containers when it stops.
-  if (live_restore_) return;
-  for (const Id& id : tasks_.Ids()) {
-    Observed& observed = tasks_.Find(id)->observed;
-    if (observed.container && observed.container->is_active()) observed.interrupted = true;
-  }
 }
 
 void Containers::RemoveUnusedNetworks() {

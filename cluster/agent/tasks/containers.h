@@ -9,6 +9,7 @@
 
 #include "cluster/agent/agent_log.h"
 #include "cluster/agent/files/log_keeper.h"
+#include "cluster/agent/tasks/engine_sync.h"
 #include "cluster/agent/tasks/local_state.h"
 #include "cluster/agent/tasks/start_steps.h"
 #include "cluster/agent/tasks/stop_steps.h"
@@ -39,7 +40,7 @@ class Containers {
     AgentLog log = {};
     TaskTable::OnExit exited = {};
     // EndStrayProcesses. It may be null.
-    std::function<client::Future<std::vector<Id>>()> end_stray_processes = {};
+    EngineSync::EndStrays end_stray_processes = {};
   };
 
   Containers(const Parts& parts, Events events);
@@ -75,13 +76,13 @@ class Containers {
   void MarkHeldBefore(const Id& id) { tasks_.FindOrAdd(id).observed.interrupted = true; }
 
   // Reads all containers from the engine, unless a resync is in progress.
-  void Resync();
+  void Resync() { sync_.Resync(); }
   // The stream of events has ended with this status, or could not be opened.
-  void OnEventsEnded(const absl::Status& status);
+  void OnEventsEnded(const absl::Status& status) { sync_.OnEventsEnded(status); }
   // The engine has reported a change of this container.
   void OnEngineEvent(const std::string& container, std::optional<int64_t> exit_code = {});
   // A request has got no response. No action begins until a resync succeeds.
-  void OnEngineLost(const absl::Status& error);
+  void OnEngineLost(const absl::Status& error) { sync_.OnLost(error); }
 
   // While the engine is down: the kernel has no process of the task's container.
   void MarkEnded(const Id& id);
@@ -103,16 +104,14 @@ class Containers {
   AddressPool& addresses() { return start_.addresses(); }
 
   std::optional<engine::Container> Find(const Id& id) const;
-  bool engine_is_up() const { return engine_ == Engine::kUp; }
+  bool engine_is_up() const { return sync_.is_up(); }
   // The last request without a response, or OK if a resync has succeeded since.
-  const absl::Status& engine_error() const { return engine_error_; }
+  const absl::Status& engine_error() const { return sync_.error(); }
   // Whether a resync has ever succeeded. Until then the observed state is incomplete.
-  bool has_synced() const { return engine_ != Engine::kNeverSynced; }
-  client::EventLoop::Instant last_resync() const { return last_resync_; }
+  bool has_synced() const { return sync_.has_synced(); }
+  client::EventLoop::Instant last_resync() const { return sync_.last_resync(); }
 
  private:
-  enum class Engine { kNeverSynced, kUp, kDown };
-
   void Reconcile(const Id& id);
   void ReconcileAll();
   void OnTaskChanged(const Id& id);
@@ -124,8 +123,7 @@ class Containers {
   void RecordFailure(const Id& id, Action action, const absl::Status& error);
   Background ProbeOnce(Id id, Task& task);
   Background StopIfDataIsGone(model::Allocation allocation, engine::Container container);
-  Background RunResync();
-  client::Future<Done> RefreshAfterStrays();
+  void OnSynced();
   Background Inspect(std::string container);
   void RemoveUnusedNetworks();
 
@@ -134,19 +132,13 @@ class Containers {
   TaskTable tasks_;
   LocalNetworks networks_;
   StartSteps start_;
+  EngineSync sync_;
   std::optional<Source> source_;  // of the desired state, once there is one
   AllocationIds unreadable_;
   std::map<Id, std::function<void()>> held_;
   std::map<Id, int64_t> finished_before_;  // until their tasks are desired
   AllocationIds started_before_;           // likewise
   bool rebooted_ = false;
-  Engine engine_ = Engine::kNeverSynced;
-  absl::Status engine_error_;
-  bool live_restore_ = false;  // containers outlive the engine
-  bool resyncing_ = false;
-  bool lost_during_resync_ = false;
-  bool may_have_strays_ = true;  // the next resync searches for stray processes
-  client::EventLoop::Instant last_resync_;
   Scope scope_;
 };
 

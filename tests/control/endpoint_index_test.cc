@@ -1,5 +1,8 @@
 // Hosts of a large cluster, which read the endpoint index.
+#include "cluster/model/endpoint_index.h"
+
 #include "cluster/agent/network/network_planner.h"
+#include "cluster/control/apps/removal.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -91,6 +94,25 @@ TEST_F(EndpointIndexTest, AHostFollowsEverythingWhileTheLeaderDoesNotKeepTheInde
     RunUntil([&] { return CacheOf(2).is_narrow() == keeps && CacheOf(2).is_complete(); });
     EXPECT_EQ(CacheOf(2).view().hosts().size(), 4U);
   }
+}
+
+// An agent waits 5 s for the store, and then runs its local state, which removes no container.
+TEST_F(EndpointIndexTest, ARemovalGoesOnIfTheViewIsReadAgainFiveSecondsAfterTheStart) {
+  sim::SimHost& worker = *hosts_[1];
+  UpOn("h2");
+  Restart(worker);
+  Pass(3);
+  worker.HangEngine(std::chrono::seconds(4));
+  agent::Detach(RemoveApplication(context_, model::AppId("shop"), VolumePolicy::kRemove));
+  Pass(1);
+  agent::Detach(context_.client.kv().DeleteAsync(client::KeyRange::Key(model::IndexState::kKeys)));
+  RunUntil([this] { return !CacheOf(2).is_complete(); });
+  worker.Cut();
+  Pass(2);
+  ASSERT_FALSE(CacheOf(2).is_complete());
+  worker.Restore();
+  Pass(30);
+  EXPECT_EQ(worker.engine().size(), 0U);
 }
 
 }  // namespace

@@ -94,6 +94,8 @@ ExitCode RunVolumeRm(Invocation& invocation) {
     if (purged.ok()) NoteUnpurgedEntries(session, std::nullopt);
     return purged.ok() ? kOk : invocation.Report(purged.status());
   }
+  if (result.in_use->state == control::VolumeCopy::State::kOutdated)
+    return invocation.Misused(std::string(control::VolumeInUseError(*result.in_use).message()));
   return invocation.Misused(absl::StrCat(result.in_use->name, " is used by ",
                                          absl::StrJoin(UserNames(*result.in_use), ", "),
                                          "; run `kvctl down` first"));

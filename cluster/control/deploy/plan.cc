@@ -12,6 +12,7 @@
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/images/mounted_images.h"
 #include "cluster/model/mirror.h"
+#include "cluster/model/move.h"
 
 namespace keelson::control {
 namespace {
@@ -89,6 +90,16 @@ void AddSurvival(const model::ClusterView& after, const compose::Package& packag
   }
 }
 
+// A completed container stays on its host when its data moves.
+std::string HostOfData(const model::ClusterView& view, const model::Allocation& allocation,
+                       const std::string& name) {
+  const auto task = view.tasks().find({allocation.host, allocation.id});
+  const bool has_completed = task != view.tasks().end() && task->second.status &&
+                             task->second.status->phase == model::Phase::kComplete;
+  const auto volume = has_completed ? model::NewestVolume(view, name) : std::nullopt;
+  return volume && !volume->removed ? volume->host : allocation.host;
+}
+
 Plan MakePlan(const Context& context, const model::ClusterView& view,
               const compose::Package& package, std::set<std::string> recreated) {
   const model::Millis now = context.now();
@@ -107,7 +118,8 @@ Plan MakePlan(const Context& context, const model::ClusterView& view,
     if (allocation->slot.is_global() || allocation->is_job()) continue;
     for (const model::DataMount& mount : model::AllDataOf(after, *allocation)) {
       if (!mount.ephemeral)
-        plan.volumes.push_back({allocation->service(), allocation->host, mount});
+        plan.volumes.push_back(
+            {allocation->service(), HostOfData(view, *allocation, mount.name), mount});
     }
   }
   if (package.copies == 2) AddSurvival(after, package, now, &plan);

@@ -155,16 +155,6 @@ Future<bool> RemoveOnHost(const Context& context, VolumeCopy copy, Disposal disp
   co_return false;
 }
 
-absl::Status VolumeInUseError(const VolumeCopy& copy) {
-  for (const model::ServiceId& user : copy.users) {
-    if (!copy.record || user.app == copy.record->owner.app()) continue;
-    return Refused(absl::FailedPreconditionError(absl::StrCat(
-        user.ToString(), " uses ", copy.name, "; deploy ", user.app.str(), " without it first")));
-  }
-  return Refused(absl::FailedPreconditionError(
-      absl::StrCat("a container uses ", copy.name, "; run `kvctl down` first")));
-}
-
 // Yields whether the data is in the trash.
 Future<bool> RemoveVolumeCopy(const Context& context, VolumeCopy copy, Disposal disposal) {
   if (!copy.changeable.ok()) co_return copy.changeable;
@@ -285,6 +275,24 @@ Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string
   if (next.kind == model::DataKind::kHostPath && view.IsLive(host))
     KEELSON_AWAIT_OK(AwaitHostPath(context, name, next, former));
   co_return Done();
+}
+
+absl::Status VolumeInUseError(const VolumeCopy& copy) {
+  // A completed one-off service keeps its container when its data moves.
+  if (copy.state == VolumeCopy::State::kOutdated && !copy.users.empty()) {
+    const model::ServiceId& user = *copy.users.begin();
+    return Refused(absl::FailedPreconditionError(absl::StrCat(
+        "the container of ", user.ToString(), " still mounts the outdated copy of ", copy.name,
+        "; try again once that service has run on the valid copy, for example after ",
+        "`kvctl restart -p ", user.app.str(), " ", user.name, "`")));
+  }
+  for (const model::ServiceId& user : copy.users) {
+    if (!copy.record || user.app == copy.record->owner.app()) continue;
+    return Refused(absl::FailedPreconditionError(absl::StrCat(
+        user.ToString(), " uses ", copy.name, "; deploy ", user.app.str(), " without it first")));
+  }
+  return Refused(absl::FailedPreconditionError(
+      absl::StrCat("a container uses ", copy.name, "; run `kvctl down` first")));
 }
 
 Future<RemoveVolumesResult> RemoveVolumes(const Context& context, std::vector<std::string> names,

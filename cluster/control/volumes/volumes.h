@@ -33,6 +33,9 @@ struct RemoveVolumesResult {
 // stays as an outdated copy. NotFound if the volume has no record, or if the host lacks it.
 Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string host);
 
+// Says what a user must do before a copy that a container mounts can be removed.
+absl::Status VolumeInUseError(const VolumeCopy& copy);
+
 // Removes the volumes with their data, but only forgets a host path. Does nothing if a service uses
 // one of them. Fails as FindVolume and RemoveVolumeCopies do.
 Future<RemoveVolumesResult> RemoveVolumes(const Context& context, std::vector<std::string> names,

@@ -74,7 +74,8 @@ std::set<std::string> CaveatsOf(const model::ClusterView& saved,
     const auto& records = saved.resources().volumes();
     if (records.contains(name) &&
         !model::CoveredVolume{.record = records.at(name), .newest = source.backup}.LastGood())
-      caveats.insert(name + " started empty after that backup; its later data has none");
+      caveats.insert(name +
+                     " was replaced or started empty after that backup; its later data has none");
   }
   for (const auto& [name, service] : application.services) {
     for (const model::MountSpec& mount : service->mounts) {

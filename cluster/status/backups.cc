@@ -112,7 +112,9 @@ void AddStoreBackups(const model::RecordTables& records, std::set<std::string> t
     if (last != nullptr && last->error) {
       report.AddFailure("backup", object, model::BackupAttempt{last->attempted, last->error});
     } else if (last == nullptr || !last->saved) {
-      report.AddLate(object, "has not been made yet").alert_after = kBackupLateAfter;
+      Problem& problem = report.AddLate(object, "has not been made yet");
+      problem.advice = "Wait for the first backup, or run `kvctl cluster backup`.";
+      problem.alert_after = kBackupLateAfter;
     } else if (report.IsLate(schedule.NextAfter(last->attempted))) {
       report.AddLate(object);
     }

@@ -131,8 +131,8 @@ class Doctor {
     if (alive < majority) {
       Add(Level::kFailure, "quorum", "", evidence,
           "Start members until there is a majority. Until then, nothing can be changed, and reads "
-          "may be stale. "
-          "If the others are lost for good: " +
+          "may be stale. If machines from `kvctl init` have new addresses, name all machines after "
+          "`kvctl cluster restore-quorum`. If the others are lost for good: " +
               WayBack());
     } else if (alive == majority && voters > 2) {
       Add(Level::kWarning, "quorum", "", evidence + ": one more failure stops writes",

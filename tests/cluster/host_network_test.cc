@@ -92,6 +92,13 @@ TEST_F(HostNetworkTest, AnAddressThatNoDeviceHasIsAProblemOnceThereAreOtherHosts
   EXPECT_THAT(Problems("h1", moved), ElementsAre(HasSubstr("has the address 10.99.0.11")));
 }
 
+TEST_F(HostNetworkTest, TheProblemOfALostAddressNamesTheCommandsThatMoveTheMachine) {
+  Join(1);
+  Join(2);
+  EXPECT_THAT(Problems("h2", {.address = "10.99.0.12", .has_address = false}),
+              ElementsAre(HasSubstr("`kvctl node rm --force h2` and `kvctl node add h2=root@")));
+}
+
 TEST_F(HostNetworkTest, TheNameServersOfAServiceBelongToTheAddressOfItsContainer) {
   const model::AllocationId own("own"), plain("plain");
   Allocations allocations;

@@ -99,9 +99,11 @@ std::vector<std::string> CheckHostNetwork(const HostNetwork& host, const model::
                                           net::NetworkState& state) {
   std::vector<std::string> problems;
   if (!host.has_address && !state.hosts.empty()) {
-    problems.push_back(
-        absl::StrCat("no device of this host has the address ", host.address,
-                     ": correct --address, or omit it to follow the host's address"));
+    problems.push_back(absl::StrCat(
+        "no device of this host has the address ", host.address,
+        ": give it back if you can. Otherwise run `kvctl node rm --force ", state.host,
+        "` and `kvctl node add ", state.host,
+        "=root@NEW-ADDRESS`. On a host that was set up by hand, correct --address, or omit it"));
   }
   for (const auto& problem : {CheckAgreement(view, state.host, "--vxlan-port", VxlanPortOf),
                               CheckAgreement(view, state.host, "--network", RangeOf)}) {

@@ -73,7 +73,8 @@ def two_dead_members(lab: Lab, advice: Advice) -> Iterator[None]:
     yield
     # The advised command is for machines that are lost for good, which `init-quorum` covers.
     text = advice.by_kind.pop("no-quorum")
-    require(text.startswith("Start members") and "restore-quorum" in text, f"unexpected advice: {text}")
+    require(text.startswith("Start members") and "restore-quorum" in text and "new addresses" in text,
+            f"unexpected advice: {text}")
     for host in lab.hosts[1:]:
         host.start_member()
     lab.on_all_hosts(Host.wait_for_member)

@@ -14,7 +14,7 @@ StoredEvent TextOfEvent(const TaskEvent& event) {
   const std::string on_host = " on " + event.task.host;
   if (!event.observed) return {.subject = event.task.allocation.str() + on_host, .what = "is gone"};
   const auto& [slot, phase, ready, message] = *event.observed;
-  return {.subject = (slot ? slot->ToString() : "") + on_host,
+  return {.subject = (slot ? slot->ToString() : event.task.allocation.str()) + on_host,
           .what = ready ? "ready" : PhaseName(phase),
           .why = message};
 }

@@ -106,6 +106,11 @@ void PrintVolumeNotes(const control::Plan& plan, std::ostream& out) {
   std::map<std::string, std::set<std::string>> services_on;
   std::set<std::string> with_other_data;
   for (const auto& [service, host, mount] : plan.volumes) {
+    if (plan.removed_hosts.contains(host)) {
+      out << "data of " << service << ": " << mount.name << " was on " << host
+          << ", which has left the cluster\n";
+      continue;
+    }
     hosts_of[service].insert(host);
     services_on[host].insert(service);
     if (mount.kind != model::DataKind::kAnonymousVolume) with_other_data.insert(service);

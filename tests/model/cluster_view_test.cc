@@ -2,6 +2,7 @@
 
 #include "cluster/model/endpoint.h"
 #include "cluster/model/event.h"
+#include "cluster/model/event_records.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -101,6 +102,11 @@ TEST_F(ClusterViewTest, AStatusAndItsDeletionAreEventsOfTheTask) {
   EXPECT_EQ(EventOf(view_, key), Event(TaskEvent{here_, {{slot_, Phase::kStarting}}}));
   Delete(TaskStatusKey(here_));
   EXPECT_EQ(EventOf(view_, key), Event(TaskEvent{here_}));
+}
+
+TEST_F(ClusterViewTest, TheEventOfATaskWithoutASlotNamesItsAllocation) {
+  EXPECT_EQ(TextOf(TaskEvent{here_, {{std::nullopt, Phase::kPreparing}}}).subject,
+            here_.allocation.str() + " on " + here_.host);
 }
 
 }  // namespace

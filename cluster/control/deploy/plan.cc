@@ -117,9 +117,10 @@ Plan MakePlan(const Context& context, const model::ClusterView& view,
   for (const auto* const allocation : AllocationsOf(after, app)) {
     if (allocation->slot.is_global() || allocation->is_job()) continue;
     for (const model::DataMount& mount : model::AllDataOf(after, *allocation)) {
-      if (!mount.ephemeral)
-        plan.volumes.push_back(
-            {allocation->service(), HostOfData(view, *allocation, mount.name), mount});
+      if (mount.ephemeral) continue;
+      const std::string host = HostOfData(view, *allocation, mount.name);
+      plan.volumes.push_back({allocation->service(), host, mount});
+      if (!view.hosts().contains(host)) plan.removed_hosts.insert(host);
     }
   }
   if (package.copies == 2) AddSurvival(after, package, now, &plan);

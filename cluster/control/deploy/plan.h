@@ -43,7 +43,8 @@ struct Plan {
   schedule::Affinity affinity = {};
   std::set<std::string> apart = {};  // The services that it binds, and that run on another host.
   std::vector<PlannedVolume> volumes = {};
-  std::set<std::string> data_paths = {};  // The paths of the project that are data.
+  std::set<std::string> removed_hosts = {};  // The hosts of `volumes` that have left the cluster.
+  std::set<std::string> data_paths = {};     // The paths of the project that are data.
   std::vector<PendingFix> pending = {};
   std::vector<DiscoveryAdvice> discovery = {};
   model::BackupCoverage backups = {};

@@ -114,7 +114,7 @@ not_emulated=(SubprocessTest.AMissingProgramIsNotFound ProgramTest.ItsExitStatus
   'ConntrackTest.*' 'CallCheckDeathTest.*' KvctlErrorsTest.EachIsToldWithTheNextStep)
 
 test_arm64() {
-  need zsh fish rsync restic openssh-client
+  need_fast_tests
   make_packages arm64
   python3 -B tests/package/mixed_architectures_test.py build/release/bin \
     qemu-aarch64 -L $sysroot build/arm64/bin/kvd

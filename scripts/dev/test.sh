@@ -27,7 +27,8 @@ run_ctest() {
     --output-log "build/$preset/ctest-$label.log" -j "$jobs" "$@"
 }
 
-test_fast() { need zsh fish rsync restic openssh-client; build release --target fast_tests; run_ctest release fast; }
+need_fast_tests() { need zsh fish rsync restic openssh-client iproute2 nftables; }
+test_fast() { need_fast_tests; build release --target fast_tests; run_ctest release fast; }
 # They wait more than they compute.
 test_servers() { need_peers; need_browser; need e2fsprogs xfsprogs python3-kazoo haproxy curl zstd restic openssh-client openssl iproute2 nftables iptables python3-dnspython; build release --target process_tests; run_ctest release process -j 3; }
 test_versions() { need openssh-client iproute2 nftables iptables python3-dnspython; build release --target rsync_test restic_test net_process; python3 -B tests/versions.py build/release/bin "$@"; }
@@ -62,7 +63,7 @@ await_seeds() {
   grep ^passed $seeds.log
 }
 
-test_asan() { build asan --target fast_tests kvd net_process; run_ctest asan fast; sanitized_server asan; }
+test_asan() { need_fast_tests; build asan --target fast_tests kvd net_process; run_ctest asan fast; sanitized_server asan; }
 
 # CI runs a whole kvd, the network process and the fuzz targets under ASan, and these suites, which
 # cover the agent and the code that reads the network. The other suites cost more than CI has.
@@ -79,7 +80,7 @@ test_quick_asan() {
   run_ctest asan fast -R "^($(IFS='|'; echo "${quick_suites[*]}"))$"
   sanitized_server asan
 }
-test_tsan() { build tsan --target thread_tests kvd net_process; run_ctest tsan thread; sanitized_server tsan; }
+test_tsan() { need_fast_tests; build tsan --target thread_tests kvd net_process; run_ctest tsan thread; sanitized_server tsan; }
 
 # test_containers OPTIONS: in a shell of its own, because cmd_containers never returns.
 test_containers() { (cmd_containers "$@"); }

@@ -186,19 +186,26 @@ part() {
   summary+=("$(printf '%-28s %5d s  %s' "$name" $((SECONDS - begin)) "$result")")
 }
 
-# test_usual STORE_OPTIONS OTHER_OPTIONS: leaves the simulators running.
-test_usual() {
+test_build() {
   max_edited_sources=0  # As in CI: two sources of a batch may define the same name.
   need lld
   rm -f build/*/ctest-*.log
   part 'style' check_style
   part 'build release' build release --target fast_tests process_tests keelson_sim keelson_hosts_sim
+}
+
+# test_usual STORE_OPTIONS OTHER_OPTIONS: leaves the simulators running.
+test_usual() {
   part 'fast tests' test_fast
   start_seeds "$@"
   part 'process tests' test_servers
 }
 
-test_the_rest() {
+test_quick_checks() { test_containers --brief --checks "$(IFS=,; echo "$*")"; }
+test_quick_release() { test_release --dont-check-part documentation/manual,binaries/spelling,libraries/embedded; }
+
+test_all() {
+  test_usual '--seeds 200' '--seeds 200'
   part 'new code' check_new_code
   part 'reference' cmd_docs
   part 'build the rest' build release
@@ -206,12 +213,30 @@ test_the_rest() {
   part 'oldest rsync, newer nft' test_versions --quick
   part 'against etcd' test_etcd
   part 'library from outside' test_outside -E fetch_content
-  part 'containers' test_containers --brief --checks "$(IFS=,; echo "${ci_checks[*]}")"
-  part 'packages' test_release --dont-check-part documentation/manual,binaries/spelling,libraries/embedded
+  part 'containers' test_quick_checks "${essential_checks[@]}" "${ci_checks[@]}"
+  part 'packages' test_quick_release
   part 'sanitized tests' test_quick_asan
   part 'fuzz targets' test_fuzz 5
   part 'the rest of the seeds' await_seeds
 }
+
+test_essentials() {
+  test_usual '--seeds 200' '--seeds 25'
+  part 'new code' check_new_code
+  part 'reference' cmd_docs
+  part 'against etcd' test_etcd
+  part 'library from outside' test_outside -E fetch_content
+  part 'containers' test_quick_checks "${essential_checks[@]}"
+  part 'packages' test_quick_release
+  part 'the rest of the seeds' await_seeds
+  summary+=("The build was too long for the hour of CI, so these parts were LEFT OUT: ASan, the fuzz targets,"
+    "the benchmarks' build, other versions of rsync and nft, 350 seeds, and ${#ci_checks[@]} container checks."
+    "./dev test --all runs them.")
+}
+
+# With a cold cache, the build alone takes half of CI's hour on two cores.
+readonly longest_warm_build=300
+test_ci() { if [ $SECONDS -le $longest_warm_build ]; then test_all; else test_essentials; fi; }
 
 test_kubernetes() {
   [ "$(id -u)" -eq 0 ] || die 'the kubelet needs root: sudo ./dev test --kubernetes'
@@ -257,7 +282,7 @@ test_all_seeds() {
   await_seeds
 }
 
-# Everything that test_usual and test_the_rest leave out, or run only briefly.
+# Everything that test_all leaves out, or runs only briefly.
 test_long() {
   max_edited_sources=0
   need lld
@@ -316,9 +341,10 @@ cmd_test() {
     --macos) test_macos "${@:2}" ;;
     --readme) test_readme ;;
     --arm64) test_arm64 ;;
-    --all) link_portably release; test_usual '--seeds 200' '--seeds 200'; test_the_rest; summarize ;;
+    --all) link_portably release; test_build; test_all; summarize ;;
+    --ci) link_portably release; test_build; test_ci; summarize ;;
     --long) link_portably release; test_long; summarize ;;
-    "") test_usual '--seeds 200' '--seeds 50'; part 'the rest of the seeds' await_seeds; summarize ;;
+    "") test_build; test_usual '--seeds 200' '--seeds 50'; part 'the rest of the seeds' await_seeds; summarize ;;
     *) die "test: unknown option '$1' (see ./dev --help)" ;;
   esac
 }

@@ -18,7 +18,7 @@ PROCESSES = {"kvd": "^/usr/bin/kvd ", "kvagent": "^/usr/bin/kvagent --", "kvagen
 TRASH_SECONDS = 240
 TRASH = "/var/lib/docker/keelson-trash"
 # By unit: how much a figure may grow besides a third of itself.
-SLACK = {"MiB of memory": 30, "descriptors": 20, "MiB on disk": 150, "containers": 3, "volumes": 2, "keys": 200,
+SLACK = {"MiB of memory": 30, "descriptors": 20, "MiB on disk": 150, "containers": 3, "volumes": 2, "keys": 100,
          "rules": 30, "ms": 20}
 SHORTEST_JUDGED_RUN = 1500 * SECOND
 
@@ -46,9 +46,9 @@ class Wear:
             age_the_trash(host)
             for key, value in figures_of(host).items():
                 figures[key] += value / len(self._world.hosts)
-        # The events stay for a week, which no setting shortens.
-        keys = self._world.ask("get", "/keelson/", "--prefix", "--keys-only").stdout.split()
-        figures["the cluster's records", "keys"] = sum("/events/" not in key for key in keys)
+        # The events stay for a week, which no setting shortens. Their keys can have spaces.
+        keys = self._world.ask("get", "/keelson/", "--prefix", "--keys-only").stdout.splitlines()
+        figures["the cluster's records", "keys"] = sum("/events/" not in key for key in keys if key)
         for key, value in figures.items():
             self._samples[key].append((time.time_ns(), value))
 

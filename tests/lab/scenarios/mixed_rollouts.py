@@ -1,5 +1,6 @@
 """Rollouts while the scheduler leader alternates between the previous release and this version."""
 
+import base64
 from pathlib import Path
 
 from lab import demo
@@ -34,7 +35,9 @@ def lead_with(project: Project, programs: Path) -> None:
     lab, before = project.lab, ids(project.containers())
 
     def term() -> object:
-        return lab.json("get", "/keelson/scheduler").get("kvs")
+        # Between two leaders the key is absent, which fails a `get` without --prefix.
+        found = lab.json("get", "/keelson/scheduler", "--prefix").get("kvs", [])
+        return [pair for pair in found if pair["key"] == base64.b64encode(b"/keelson/scheduler").decode()]
 
     def leads() -> bool:
         name = lab.json("node", "ls").get("scheduler")

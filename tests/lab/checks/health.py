@@ -109,6 +109,9 @@ def disk_is_full(lab: Lab, _: int) -> str:
     host.sh("mount -t tmpfs -o size=64m small /var/lib/docker")
     try:
         host.start_engine()
+        # The status may date from before the restart, and a full disk has no room for the network.
+        wait_until("the empty engine has the overlay network",
+                   lambda: "keelson" in host.docker("network", "ls", "--format", "{{.Name}}").split(), 60, 0.5)
         lab.wait_until_ready()
         host.sh("dd if=/dev/zero of=/var/lib/docker/filler bs=1M count=70", check=False)
         wait_for_hosts(lab, "ready", "ready", "disk full")

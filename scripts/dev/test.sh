@@ -70,11 +70,6 @@ test_asan() { need_fast_tests; build asan --target fast_tests kvd net_process; r
 readonly quick_suites=(containers_test cluster_net_test cluster_net_relay_test protocols_test rpc_session_test tls_test)
 readonly quick_asan=(kvd net_process fuzzers "${quick_suites[@]}")
 
-# The compiler uses the processor time that the next parts leave. test_quick_asan waits for its lock.
-start_asan_build() {
-  need_sanitizers
-  env --default-signal=INT KEELSON_JOBS="$jobs" chrt --idle 0 ./dev build asan --target "${quick_asan[@]}" >build/asan.log 2>&1 &
-}
 test_quick_asan() {
   build asan --target "${quick_asan[@]}"
   run_ctest asan fast -R "^($(IFS='|'; echo "${quick_suites[*]}"))$"
@@ -204,22 +199,7 @@ test_usual() {
 test_quick_checks() { test_containers --brief --checks "$(IFS=,; echo "$*")"; }
 test_quick_release() { test_release --dont-check-part documentation/manual,binaries/spelling,libraries/embedded; }
 
-test_all() {
-  test_usual '--seeds 200' '--seeds 200'
-  part 'new code' check_new_code
-  part 'reference' cmd_docs
-  part 'build the rest' build release
-  start_asan_build
-  part 'oldest rsync, newer nft' test_versions --quick
-  part 'against etcd' test_etcd
-  part 'library from outside' test_outside -E fetch_content
-  part 'containers' test_quick_checks "${essential_checks[@]}" "${ci_checks[@]}"
-  part 'packages' test_quick_release
-  part 'sanitized tests' test_quick_asan
-  part 'fuzz targets' test_fuzz 5
-  part 'the rest of the seeds' await_seeds
-}
-
+# CI always runs these parts. With a cold cache, they and the build fill its hour on two cores.
 test_essentials() {
   test_usual '--seeds 200' '--seeds 25'
   part 'new code' check_new_code
@@ -229,14 +209,32 @@ test_essentials() {
   part 'containers' test_quick_checks "${essential_checks[@]}"
   part 'packages' test_quick_release
   part 'the rest of the seeds' await_seeds
-  summary+=("The build was too long for the hour of CI, so these parts were LEFT OUT: ASan, the fuzz targets,"
-    "the benchmarks' build, other versions of rsync and nft, 350 seeds, and ${#ci_checks[@]} container checks."
-    "./dev test --all runs them.")
 }
 
-# With a cold cache, the build alone takes half of CI's hour on two cores.
-readonly longest_warm_build=300
-test_ci() { if [ $SECONDS -le $longest_warm_build ]; then test_all; else test_essentials; fi; }
+# optional_part MINUTES NAME COMMAND...: MINUTES is what the part can take with a cold cache.
+# It is left out if it could end after the deadline, which is in seconds since the start.
+deadline=
+readonly ci_deadline=3300
+optional_part() {
+  if [ -z "$deadline" ] || [ $((SECONDS + $1 * 60)) -le "$deadline" ]; then
+    part "${@:2}"
+  else
+    summary+=("$(printf '%-28s %7s  %s' "$2" '' 'LEFT OUT for lack of time; ./dev test --all runs it')")
+  fi
+}
+
+test_sanitizers() { test_quick_asan; test_fuzz 5; }
+test_more_seeds() { run_sim --standby --first 26 --seeds 175; run_hosts_sim --first 26 --seeds 175; }
+
+# The sanitizers come first: they take few minutes once a run has had the time to fill their cache.
+test_all() {
+  test_essentials
+  optional_part 27 'ASan and fuzz targets' test_sanitizers
+  optional_part 15 'more containers' test_quick_checks "${ci_checks[@]}"
+  optional_part 8 'more seeds' test_more_seeds
+  optional_part 8 'build the rest' build release
+  optional_part 5 'oldest rsync, newer nft' test_versions --quick
+}
 
 test_kubernetes() {
   [ "$(id -u)" -eq 0 ] || die 'the kubelet needs root: sudo ./dev test --kubernetes'
@@ -342,7 +340,7 @@ cmd_test() {
     --readme) test_readme ;;
     --arm64) test_arm64 ;;
     --all) link_portably release; test_build; test_all; summarize ;;
-    --ci) link_portably release; test_build; test_ci; summarize ;;
+    --ci) deadline=$ci_deadline; cmd_test --all ;;
     --long) link_portably release; test_long; summarize ;;
     "") test_build; test_usual '--seeds 200' '--seeds 50'; part 'the rest of the seeds' await_seeds; summarize ;;
     *) die "test: unknown option '$1' (see ./dev --help)" ;;

@@ -11,7 +11,7 @@ keelson_library(keelson_agent
        network/host_links.cc network/host_network.cc store/host_report.cc network/host_subnet.cc
        files/image_records.cc files/images.cc files/needed_images.cc store/index_watch.cc local_disk.cc network/local_networks.cc
        tasks/local_state.cc files/log_archive.cc files/log_keeper.cc volumes/move_run.cc volumes/moves.cc
-       tasks/names.cc network/net_link.cc network/net_state.cc network/network_planner.cc
+       tasks/names.cc network/net_call.cc network/net_link.cc network/net_state.cc network/network_planner.cc
        tasks/owner_containers.cc tasks/pre_start.cc tasks/probe.cc tasks/probed_ports.cc store/publisher.cc
        volumes/restore_guard.cc saved_file.cc leader/scheduler_leader.cc network/service_states.cc
        tasks/start_gates.cc tasks/start_steps.cc tasks/stop_steps.cc store/subnet_claim.cc tasks/task_table.cc

@@ -23,7 +23,7 @@ keelson_test(containers_test
        log_decoder_test.cc
        logins_test.cc
        failover_limiter_test.cc
-       name_order_test.cc net_state_test.cc
+       name_order_test.cc net_call_test.cc net_state_test.cc
        local_networks_test.cc
        heartbeat_test.cc
        host_network_test.cc

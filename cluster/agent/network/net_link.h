@@ -23,7 +23,7 @@ struct NetworkPlan {
   friend bool operator==(const NetworkPlan&, const NetworkPlan&) = default;
 };
 
-// Loop thread only, except for HasApplied.
+// Loop thread only, except for HasApplied. It lives as long as the loop runs anything.
 class NetLink {
  public:
   // `applied` receives each response, and a problem if the process does not respond. The link
@@ -52,6 +52,7 @@ class NetLink {
   const std::optional<std::string>& tunnel_problem() const { return tunnel_problem_; }
 
  private:
+  client::Future<net::NetworkReport> Exchange(std::string line);
   Background SendUntilApplied();
   Background RepeatForever();
 
@@ -67,12 +68,9 @@ class NetLink {
   bool encrypts_ = false;
   std::optional<std::string> tunnel_problem_;
   bool sending_ = false;
+  client::EventLoop::Instant last_sign_of_life_;
   client::EventLoop::Instant repeat_at_;
   Scope scope_;
 };
-
-// Writes `line` to a unix socket and returns the line that comes back. Blocks for some seconds at
-// most.
-absl::StatusOr<std::string> AskOverSocket(const std::string& socket, const std::string& line);
 
 }  // namespace keelson::agent

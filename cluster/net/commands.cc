@@ -43,13 +43,13 @@ absl::StatusOr<std::string> SystemCommands::Run(const std::vector<std::string>& 
                                             .inherit_environment = false,
                                             .input = input,
                                             .on_output = collect,
-                                            .timeout = absl::Seconds(10)});
+                                            .timeout = timeout_});
   if (!result.ok()) return result.status();
   if (result->end == SubprocessResult::End::kSucceeded) return output;
   const bool killed = result->end == SubprocessResult::End::kKilled;
-  return absl::FailedPreconditionError(
-      absl::StrCat(absl::StrJoin(words, " "), ": ",
-                   killed ? "ended after ten seconds" : result->first_error_line));
+  return absl::FailedPreconditionError(absl::StrCat(
+      absl::StrJoin(words, " "), ": ",
+      killed ? "ended after " + absl::FormatDuration(timeout_) : result->first_error_line));
 }
 
 }  // namespace keelson::net

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 
 namespace keelson::net {
 
@@ -20,11 +21,17 @@ class Commands {
                                           std::string_view input) = 0;
 };
 
-// Those of the system. One that takes longer than ten seconds is ended.
+// Those of the system. One that takes longer than `timeout` is ended.
 class SystemCommands final : public Commands {
  public:
+  SystemCommands() = default;
+  explicit SystemCommands(absl::Duration timeout) : timeout_(timeout) {}
+
   absl::StatusOr<std::string> Run(const std::vector<std::string>& words,
                                   std::string_view input) override;
+
+ private:
+  absl::Duration timeout_ = absl::Seconds(10);
 };
 
 }  // namespace keelson::net

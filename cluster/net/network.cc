@@ -102,7 +102,8 @@ class NetworkProcess {
   void Post(std::function<void()> task) { asio::post(loop_, std::move(task)); }
 
   const NetworkOptions options_;
-  SystemCommands system_;
+  // A failed command makes the host's containers unready, so mere load must not end one.
+  SystemCommands system_{absl::Minutes(1)};
   Conntrack conntrack_;
   NetlinkTables tables_;
   asio::io_context loop_;

@@ -5,7 +5,7 @@ keelson_test(cluster_net_test
 
 keelson_test(cluster_net_relay_test SRCS relay_test.cc DEPS keelson_net LABELS fast thread)
 keelson_test(cluster_net_saver_test SRCS state_saver_test.cc DEPS keelson_net LABELS fast thread)
-keelson_test(cluster_net_conntrack_test SRCS conntrack_test.cc DEPS keelson_net)
+keelson_test(cluster_net_conntrack_test SRCS commands_test.cc conntrack_test.cc DEPS keelson_net)
 
 keelson_fuzz(fuzz_dns SRCS fuzz_dns.cc DEPS keelson_net_core)
 

@@ -231,7 +231,7 @@ test_all() {
   test_essentials
   optional_part 27 'ASan and fuzz targets' test_sanitizers
   optional_part 15 'more containers' test_quick_checks "${ci_checks[@]}"
-  optional_part 8 'more seeds' test_more_seeds
+  optional_part 13 'more seeds' test_more_seeds
   optional_part 8 'build the rest' build release
   optional_part 5 'oldest rsync, newer nft' test_versions --quick
 }

@@ -36,7 +36,7 @@ class NetCallTest : public ::testing::Test {
     return connection;
   }
 
-  // The process takes the state, and responds to nothing but the question who it is.
+  // The process takes the state, and responds only to the liveness check.
   Response AwaitBusyProcess(NetCall& call) {
     auto response = std::async(std::launch::async, [&call] { return call.Await(); });
     if (!state_.ok()) state_ = Accept("state\n");
@@ -51,10 +51,11 @@ class NetCallTest : public ::testing::Test {
 };
 
 // The test's own thread must respond within this time, also on a busy machine.
-constexpr NetCall::Patience kPatient{.response = absl::Milliseconds(1), .life = absl::Minutes(1)};
+constexpr NetCall::Timeouts kTimeouts{.response = absl::Milliseconds(1),
+                                      .liveness = absl::Minutes(1)};
 
 TEST_F(NetCallTest, ASlowProcessHasNotFailedAndItsLateResponseCounts) {
-  NetCall call(path_, "state\n", kPatient);
+  NetCall call(path_, "state\n", kTimeouts);
   for (int round = 0; round < 3; ++round) {
     const Response response = AwaitBusyProcess(call);
     ASSERT_TRUE(response.ok()) << response.status();
@@ -65,7 +66,7 @@ TEST_F(NetCallTest, ASlowProcessHasNotFailedAndItsLateResponseCounts) {
 }
 
 TEST_F(NetCallTest, AProcessThatNeverAppliesTheStateHasFailed) {
-  NetCall call(path_, "state\n", kPatient);
+  NetCall call(path_, "state\n", kTimeouts);
   for (int round = 1; round < NetCall::kMaxTimeouts; ++round) {
     ASSERT_TRUE(AwaitBusyProcess(call).ok());
   }
@@ -78,7 +79,7 @@ TEST_F(NetCallTest, AFrozenProcessHasFailedAtOnce) {
 }
 
 TEST_F(NetCallTest, AProcessThatExitsDuringItsWorkHasFailed) {
-  NetCall call(path_, "state\n", kPatient);
+  NetCall call(path_, "state\n", kTimeouts);
   ASSERT_TRUE(AwaitBusyProcess(call).ok());
   state_ = OwnedFd();
   EXPECT_TRUE(absl::IsUnavailable(call.Await().status()));

@@ -15,20 +15,20 @@
 
 namespace keelson::agent {
 
-NetCall::NetCall(std::string socket, std::string line, Patience patience)
-    : socket_(std::move(socket)), line_(std::move(line)), patience_(patience) {}
+NetCall::NetCall(std::string socket, std::string line, Timeouts timeouts)
+    : socket_(std::move(socket)), line_(std::move(line)), timeouts_(timeouts) {}
 
 absl::StatusOr<std::optional<std::string>> NetCall::Await() {
   const absl::StatusOr<std::string> response = Exchange();
   if (response.ok()) return std::optional(*response);
   if (!absl::IsDeadlineExceeded(response.status()) || !connection_.ok()) return response.status();
-  if (++timeouts_ >= kMaxTimeouts) {
+  if (++timeout_count_ >= kMaxTimeouts) {
     return absl::DeadlineExceededError(
         absl::StrCat("it has not applied a change within ",
-                     absl::FormatDuration(timeouts_ * patience_.response)));
+                     absl::FormatDuration(timeout_count_ * timeouts_.response)));
   }
   // The thread that serves the ports and DNS responds to this, and never waits for a program.
-  NetCall who(socket_, std::string(net::kWho) + "\n", {patience_.life, patience_.life});
+  NetCall who(socket_, std::string(net::kWho) + "\n", {timeouts_.liveness, timeouts_.liveness});
   if (const auto alive = who.Exchange(); !alive.ok()) return alive.status();
   return std::optional<std::string>();
 }
@@ -42,8 +42,8 @@ absl::Status NetCall::Send() {
   std::memcpy(address.sun_path, socket_.data(), socket_.size());
   OwnedFd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (!fd.ok()) return LastError();
-  const timeval to_receive = absl::ToTimeval(patience_.response);
-  const timeval to_send = absl::ToTimeval(patience_.response + patience_.life);
+  const timeval to_receive = absl::ToTimeval(timeouts_.response);
+  const timeval to_send = absl::ToTimeval(timeouts_.response + timeouts_.liveness);
   setsockopt(fd.get(), SOL_SOCKET, SO_RCVTIMEO, &to_receive, sizeof(to_receive));
   setsockopt(fd.get(), SOL_SOCKET, SO_SNDTIMEO, &to_send, sizeof(to_send));
   if (connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0)

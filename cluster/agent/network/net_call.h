@@ -20,13 +20,13 @@ class NetCall {
   // A process that has not applied a state after so many timeouts is stuck.
   static constexpr int kMaxTimeouts = 24;
 
-  struct Patience {
+  struct Timeouts {
     absl::Duration response = absl::Seconds(5);  // for each call of Await
-    absl::Duration life = absl::Seconds(5);      // for what the process does without delay
+    absl::Duration liveness = absl::Seconds(5);  // for the check that the process is alive
   };
 
   // `line` ends with a newline.
-  NetCall(std::string socket, std::string line, Patience patience);
+  NetCall(std::string socket, std::string line, Timeouts timeouts);
 
   // Sends the line at the first call, and returns the response. After a timeout, it returns nothing
   // if the process responds to other requests; the next call then continues to wait.
@@ -40,10 +40,10 @@ class NetCall {
 
   const std::string socket_;
   const std::string line_;
-  const Patience patience_;
+  const Timeouts timeouts_;
   OwnedFd connection_;
   std::string received_;
-  int timeouts_ = 0;
+  int timeout_count_ = 0;
 };
 
 }  // namespace keelson::agent

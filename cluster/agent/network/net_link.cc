@@ -53,12 +53,12 @@ Background NetLink::RepeatForever() {
 }
 
 client::Future<net::NetworkReport> NetLink::Exchange(std::string line) {
-  const auto call = std::make_shared<NetCall>(socket_, std::move(line), NetCall::Patience());
+  const auto call = std::make_shared<NetCall>(socket_, std::move(line), NetCall::Timeouts());
   const auto await = [call] { return call->Await(); };
   while (true) {
     KEELSON_AWAIT_VALUE(response, workers_.Run(await));
     if (response) co_return net::ParseNetworkReport(*response);
-    last_sign_of_life_ = loop_.Now();
+    last_response_ = loop_.Now();
   }
 }
 
@@ -66,7 +66,7 @@ Background NetLink::SendUntilApplied() {
   // The network process may be about to start.
   constexpr absl::Duration kRetryDelay = absl::Seconds(1);
   constexpr absl::Duration kSilenceIsProblem = absl::Seconds(5);
-  last_sign_of_life_ = loop_.Now();
+  last_response_ = loop_.Now();
   sending_ = true;
   while (sending_) {
     const int64_t revision = desired_.state.revision;
@@ -76,7 +76,7 @@ Background NetLink::SendUntilApplied() {
     KEELSON_AWAIT_RESULT(report, Exchange(desired_.Line()));
     if (!report.ok()) {
       if (absl::IsDeadlineExceeded(report.status()) ||
-          loop_.Now() - last_sign_of_life_ >= kSilenceIsProblem) {
+          loop_.Now() - last_response_ >= kSilenceIsProblem) {
         net::NetworkReport silence;
         silence.problems.push_back(
             absl::StrCat("`kvagent net` does not respond: ", report.status().message()));
@@ -85,7 +85,7 @@ Background NetLink::SendUntilApplied() {
       KEELSON_AWAIT(loop_.Sleep(kRetryDelay));
       continue;
     }
-    last_sign_of_life_ = loop_.Now();
+    last_response_ = loop_.Now();
     for (const net::NetworkReport::FailedPort& failed : report->failed_ports)
       ports.erase(PortAt(failed.port, failed.protocol, failed.address));
     // A process that has a problem may have refused the state without trying its ports.
@@ -94,7 +94,7 @@ Background NetLink::SendUntilApplied() {
     tunnel_problem_ = report->tunnel_problem;
     const bool is_whole =
         report->problems.empty() && report->failed_ports.empty() && !tunnel_problem_;
-    repeat_at_ = last_sign_of_life_ + absl::Seconds(is_whole ? 20 : 1);
+    repeat_at_ = last_response_ + absl::Seconds(is_whole ? 20 : 1);
     applied_number_ = revision;
     sending_ = revision != desired_.state.revision;
     applied_store_revision_ = sending_ ? store_revision : store_revision_;

@@ -68,7 +68,7 @@ class NetLink {
   bool encrypts_ = false;
   std::optional<std::string> tunnel_problem_;
   bool sending_ = false;
-  client::EventLoop::Instant last_sign_of_life_;
+  client::EventLoop::Instant last_response_;
   client::EventLoop::Instant repeat_at_;
   Scope scope_;
 };

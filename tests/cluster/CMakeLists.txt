@@ -9,6 +9,7 @@ keelson_test(containers_test
        content_store_test.cc
        disk_test.cc
        docker_test.cc
+       engine_monitor_test.cc
        exclusive_locks_test.cc
        fenced_writer_test.cc
        file_collector_test.cc

@@ -9,6 +9,11 @@
 #include "cluster/drivers/engine/system_api.h"
 
 namespace keelson::agent {
+namespace {
+
+constexpr absl::Duration kInterval = absl::Seconds(10);
+
+}  // namespace
 
 EngineMonitor::EngineMonitor(const Parts& parts, std::function<void()> polled, AgentLog log)
     : parts_(parts), polled_(std::move(polled)), log_(std::move(log)) {}
@@ -19,7 +24,6 @@ void EngineMonitor::SetSubnet(const HostSubnet& subnet) {
 }
 
 Background EngineMonitor::PollForever() {
-  constexpr absl::Duration kInterval = absl::Seconds(10);
   constexpr absl::Duration kRetryDelay = absl::Seconds(1);
   while (true) {
     KEELSON_AWAIT_RESULT(polled, Poll());
@@ -36,12 +40,18 @@ Background EngineMonitor::PollForever() {
 client::Future<Done> EngineMonitor::Poll() {
   KEELSON_AWAIT_OK(DescribeEngine());
   if (!subnet_) co_return absl::UnavailableError("this host has no subnet yet");
-  const bool had_overlay = overlay_ && overlay_->ok();
   KEELSON_AWAIT_RESULT(ensured, EnsureOverlayNetwork());
-  if (!ensured.ok() && !had_overlay) co_return ensured;
+  if (!ensured.ok() && !MustResyncWithoutOverlay()) co_return ensured;
   if (!kMutantEventsAlone || !parts_.containers.has_synced()) parts_.containers.Resync();
-  KEELSON_AWAIT_RESULT(listed, parts_.volumes.List());
-  co_return listed;
+  KEELSON_AWAIT_OK(parts_.volumes.List());
+  co_return ensured;
+}
+
+// Only a resync ends the condition "engine down", and notices an exit whose event was lost.
+bool EngineMonitor::MustResyncWithoutOverlay() const {
+  const Containers& containers = parts_.containers;
+  return !containers.engine_error().ok() ||
+         (containers.has_synced() && parts_.loop.Now() - containers.last_resync() >= kInterval);
 }
 
 // Runs in each poll, because an engine may come back with another version or other settings.
@@ -77,7 +87,8 @@ client::Future<Done> EngineMonitor::EnsureOverlayNetwork() {
   KEELSON_AWAIT_RESULT(ensured, CreateOverlayNetworkIfMissing(*subnet_));
   // An engine that is down says nothing about a network that existed.
   if (!absl::IsUnavailable(ensured.status()) || !overlay_ || !overlay_->ok()) {
-    if (!ensured.ok()) log_.Warn("can't create the overlay network", ensured.status());
+    if (!ensured.ok() && overlay_ != ensured.status())
+      log_.Warn("can't create the overlay network", ensured.status());
     overlay_ = ensured.status();
     ReportNetworkCondition();
   }
@@ -124,9 +135,11 @@ void EngineMonitor::ReportNetworkCondition() {
   }
   result.Update(overlay_.value_or(absl::OkStatus()));
   result.Update(network_process_.value_or(absl::OkStatus()));
-  if (!result.ok() || (overlay_ && network_process_)) {
-    parts_.report.SetCondition(&model::HostConditions::network, result);
-  }
+  if (result.ok() && !(overlay_ && network_process_)) return;
+  const bool had_failed = model::HasFailed(parts_.report.info().conditions.network);
+  if (had_failed && result.ok()) log_.Info("the container network works again");
+  if (!had_failed && !result.ok()) log_.Warn("the container network has failed", result);
+  parts_.report.SetCondition(&model::HostConditions::network, result);
 }
 
 }  // namespace keelson::agent

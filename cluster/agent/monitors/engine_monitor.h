@@ -29,7 +29,7 @@ class EngineMonitor {
 
   void Start() { scope_.Spawn(PollForever()); }
 
-  // Containers are resynced only once the overlay network exists with this subnet.
+  // The first resync, which starts containers, waits for the overlay network with this subnet.
   void SetSubnet(const HostSubnet& subnet);
 
   // Creates the overlay network if the engine lacks it: `docker network prune` removes it whenever
@@ -43,6 +43,7 @@ class EngineMonitor {
  private:
   Background PollForever();
   client::Future<Done> Poll();
+  bool MustResyncWithoutOverlay() const;
   client::Future<Done> DescribeEngine();
   client::Future<Done> CreateOverlayNetworkIfMissing(HostSubnet subnet);
   void ReportNetworkCondition();

@@ -229,7 +229,7 @@ class Transitions {
         placement_.ServiceObjection(*mirror_.copy))
       return std::nullopt;
     next_.move_to = mirror_.copy;
-    return Change("other hosts cannot reach the primary's containers");
+    return Change("the primary's container network has failed");
   }
 
   // The services still run meanwhile.

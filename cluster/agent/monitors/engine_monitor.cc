@@ -11,7 +11,7 @@
 namespace keelson::agent {
 namespace {
 
-constexpr absl::Duration kInterval = absl::Seconds(10);
+constexpr absl::Duration kEnginePollInterval = absl::Seconds(10);
 
 }  // namespace
 
@@ -30,7 +30,7 @@ Background EngineMonitor::PollForever() {
     const bool healthy = polled.ok() && parts_.containers.engine_is_up() &&
                          !model::HasFailed(parts_.report.info().conditions.engine);
     polled_();
-    const client::EventLoop::Instant next = parts_.loop.Now() + kInterval;
+    const client::EventLoop::Instant next = parts_.loop.Now() + kEnginePollInterval;
     do {
       KEELSON_AWAIT(parts_.loop.Sleep(kRetryDelay));
     } while (healthy && parts_.containers.engine_is_up() && parts_.loop.Now() < next);
@@ -51,7 +51,8 @@ client::Future<Done> EngineMonitor::Poll() {
 bool EngineMonitor::MustResyncWithoutOverlay() const {
   const Containers& containers = parts_.containers;
   return !containers.engine_error().ok() ||
-         (containers.has_synced() && parts_.loop.Now() - containers.last_resync() >= kInterval);
+         (containers.has_synced() &&
+          parts_.loop.Now() - containers.last_resync() >= kEnginePollInterval);
 }
 
 // Runs in each poll, because an engine may come back with another version or other settings.

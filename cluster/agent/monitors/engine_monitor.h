@@ -29,7 +29,8 @@ class EngineMonitor {
 
   void Start() { scope_.Spawn(PollForever()); }
 
-  // The first resync, which starts containers, waits for the overlay network with this subnet.
+  // The first resync, which starts containers, waits for the overlay network with this subnet,
+  // unless the engine was lost before.
   void SetSubnet(const HostSubnet& subnet);
 
   // Creates the overlay network if the engine lacks it: `docker network prune` removes it whenever

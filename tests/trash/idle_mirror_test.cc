@@ -12,11 +12,20 @@ class MirrorRemovalTest : public TrashTest {
   MirrorRemovalTest() {
     Do(sim_.Up(2));
     Do(sim_.Down({}));
+    MoveOffSchedulerLeader();
     copy_ = sim_.Await(control::FindVolume(sim_.admin(), kRows, std::nullopt)).value();
     context_.on_progress = [this](const control::Progress& progress) {
       const auto* const removal = std::get_if<control::VolumeRemoval>(&progress);
       if (removal != nullptr && removal->status.ok()) ++reported_as_removed_;
     };
+  }
+  // A move could not overtake anything if the host that is cut off had to schedule it.
+  void MoveOffSchedulerLeader() {
+    if (!Holder().agent()->is_scheduler_leader()) return;
+    const std::string name = *sim_.rules.truth().resources().volumes().at(kRows).mirror;
+    Do(control::MoveMirror(sim_.context, name, *FindMirror(sim_.rules.truth(), name)->copy));
+    Pass(20);
+    EXPECT_FALSE(Holder().agent()->is_scheduler_leader());
   }
   std::string RemoveDuringMove(control::Disposal disposal) {
     const std::string name = *copy_.record->mirror;

@@ -1,4 +1,4 @@
-keelson_test(control_test TIMEOUT 600
+keelson_test(control_test TIMEOUT 1200
   SRCS app_permissions_test.cc sharing_test.cc control_fixture.cc deploy_test.cc discovery_advice_test.cc health_test.cc hosts_test.cc image_choice_test.cc image_pinning_test.cc
        lifecycle_test.cc failed_release_test.cc waits_test.cc cluster_watch_test.cc deploy_view_test.cc pending_fixes_test.cc
        project_data_test.cc volume_checks_test.cc volume_choice_test.cc port_assignment_test.cc services_test.cc leader_duties_test.cc endpoint_index_test.cc

@@ -62,6 +62,12 @@ class GuestHost(Guest):
         self._site.switch.set_reachable(self.member.name, reachable)
 
 
+def _favor_agent(host: GuestHost) -> None:
+    """An idle agent needs a quarter of an emulated CPU, and DRBD's and WireGuard's kernel threads would leave it less."""
+    host.run("systemctl", "set-property", "system.slice", "CPUWeight=1000")
+    host.write("/etc/systemd/system/kvagent.service.d/lab.conf", "[Service]\nCPUWeight=1000\n")
+
+
 class Cluster:
     """`directory` has the same path on the real machine and on the user's."""
 
@@ -111,6 +117,7 @@ class Cluster:
         host.write(HOST_TOKEN, self.kvctl("token", "create", "--role", "manager").stdout, 0o600)
         host.write("/etc/keelson/kvagent.conf", f'KVAGENT_FLAGS="--join {self._endpoints} '
                    f'--token-file {HOST_TOKEN} --address {host.address}"\n')
+        _favor_agent(host)
         host.sh(f"systemctl start docker; systemctl reload docker; {self._product.installation()}; sync")
 
     def kvctl(self, *words: Word, check: bool = True, timeout: float = 900) -> Done:

@@ -211,29 +211,39 @@ test_essentials() {
   part 'the rest of the seeds' await_seeds
 }
 
-# optional_part MINUTES NAME COMMAND...: MINUTES is what the part can take with a cold cache.
-# It is left out if it could end after the deadline, which is in seconds since the start.
+# The deadline is in seconds since the start.
 deadline=
 readonly ci_deadline=3300
-optional_part() {
-  if [ -z "$deadline" ] || [ $((SECONDS + $1 * 60)) -le "$deadline" ]; then
-    part "${@:2}"
-  else
-    summary+=("$(printf '%-28s %7s  %s' "$2" '' 'LEFT OUT for lack of time; ./dev test --all runs it')")
-  fi
+has_minutes() { [ -z "$deadline" ] || [ $((SECONDS + $1 * 60)) -le "$deadline" ]; }
+leave_out() { summary+=("$(printf '%-28s %7s  %s' "$1" '' 'LEFT OUT for lack of time; ./dev test --all runs it')"); }
+
+# optional_part MINUTES NAME COMMAND...: MINUTES is what the part can take.
+# It is left out if it could end after the deadline.
+optional_part() { if has_minutes "$1"; then part "${@:2}"; else leave_out "$2"; fi; }
+
+# builds_within MINUTES PRESET [OPTIONS]: a build takes seconds or an hour, depending on the cache, so it
+# gets a timeout instead of an estimate. A compiler's error is left for the part that follows to report.
+builds_within() {
+  [ -n "$deadline" ] || return 0
+  has_minutes "$1" || return 1
+  timeout "$1m" ./dev build "${@:2}" || [ $? -ne 124 ]
 }
 
 test_sanitizers() { test_quick_asan; test_fuzz 5; }
 test_more_seeds() { run_sim --standby --first 26 --seeds 175; run_hosts_sim --first 26 --seeds 175; }
 
-# The sanitizers come first: they take few minutes once a run has had the time to fill their cache.
 test_all() {
   test_essentials
-  optional_part 27 'ASan and fuzz targets' test_sanitizers
+  need_sanitizers  # A timeout must not interrupt the installation.
+  if builds_within 5 asan --target "${quick_asan[@]}"; then
+    optional_part 8 'ASan and fuzz targets' test_sanitizers
+  else
+    leave_out 'ASan and fuzz targets'
+  fi
   optional_part 15 'more containers' test_quick_checks "${ci_checks[@]}"
   optional_part 13 'more seeds' test_more_seeds
-  optional_part 8 'build the rest' build release
-  optional_part 5 'oldest rsync, newer nft' test_versions --quick
+  if builds_within 8 release; then part 'build the rest' build release; else leave_out 'build the rest'; fi
+  optional_part 2 'oldest rsync, newer nft' test_versions --quick
 }
 
 test_kubernetes() {

@@ -234,7 +234,7 @@ test_more_seeds() { run_sim --standby --first 26 --seeds 175; run_hosts_sim --fi
 
 test_all() {
   test_essentials
-  need_sanitizers  # A timeout must not interrupt the installation.
+  ! has_minutes 5 || need_sanitizers  # A timeout must not interrupt the installation.
   if builds_within 5 asan --target "${quick_asan[@]}"; then
     optional_part 8 'ASan and fuzz targets' test_sanitizers
   else

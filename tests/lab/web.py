@@ -29,10 +29,12 @@ def visit(user: Machine, host: Machine | str, url: str, *flags: str) -> dict[str
     address = host if isinstance(host, str) else host.address
     done = user.run("curl", "--silent", "--max-time", "50", "--path-as-is", "--cacert", TRUSTED,
                     "--connect-to", f"::{address}:", "--write-out",
-                    "%{stderr}%{http_code}|%{http_version}|%{redirect_url}|%{errormsg}", *flags, url, check=False)
-    status, version, location, error = done.stderr.split("|")
+                    "%{stderr}%{http_code}|%{http_version}|%{redirect_url}|%{num_connects}|%{errormsg}",
+                    *flags, url, check=False)
+    status, version, location, connections, error = done.stderr.split("|")
     return {**(json.loads(done.stdout) if done.stdout.startswith("{") else {}),
-            "status": int(status), "version": version, "location": location, "error": error}
+            "status": int(status), "version": version, "location": location, "connections": int(connections),
+            "error": error}
 
 
 def require_page(lab: Lab, url: str, expected: dict[str, Any], *flags: str) -> None:

@@ -112,13 +112,9 @@ std::string StripRules(const model::RouteSpec& route) {
                       "\n  http-request replace-path '^", prefix, "/?(.*)' '/\\1'\n");
 }
 
-std::string BackendHead(const std::string& name, const Backend& backend) {
+std::string AccessRules(const std::string& name, const Backend& backend) {
   const model::RouteSpec& route = backend.route;
-  std::string text = route.users.empty() ? "" : "userlist " + name + "\n";
-  for (const std::string& user : route.users) {
-    absl::StrAppend(&text, "  user '", absl::StrReplaceAll(user, {{":", "' password '"}}), "'\n");
-  }
-  absl::StrAppend(&text, "backend ", name, "\n");
+  std::string text;
   for (const std::string& range : route.allow)
     absl::StrAppend(&text, "  acl allowed src -n ", range, "\n");
   if (!route.allow.empty()) text += "  http-request deny unless allowed\n";
@@ -127,6 +123,18 @@ std::string BackendHead(const std::string& name, const Backend& backend) {
     absl::StrAppend(&text, "  http-request auth realm ", route.host, " unless { http_auth(", name,
                     ") }\n");
   }
+  return text;
+}
+
+std::string BackendHead(const std::string& name, const Backend& backend) {
+  const model::RouteSpec& route = backend.route;
+  std::string text = route.users.empty() ? "" : "userlist " + name + "\n";
+  for (const std::string& user : route.users) {
+    absl::StrAppend(&text, "  user '", absl::StrReplaceAll(user, {{":", "' password '"}}), "'\n");
+  }
+  const std::string access = AccessRules(name, backend);
+  if (HasRules(backend)) text += RelayBackendText(name, access);
+  absl::StrAppend(&text, "backend ", name, "\n", access);
   if (route.strip_path) text += StripRules(route);
   if (route.redirect)
     absl::StrAppend(&text, "  http-request redirect prefix ", *route.redirect, " code 308\n");

@@ -10,11 +10,11 @@ namespace {
 // If a container closes its connection without a response, HAProxy tells the client to repeat the
 // request, unless the request was the first of an HTTP/1.1 connection. So a request that may have
 // an effect passes through such a connection, and its client gets 502.
-constexpr char kRelay[] = R"(backend to_relay
-  option http-server-close
+constexpr char kToRelay[] = R"(  option http-server-close
   http-request set-header x-forwarded-route %[var(req.route)]
   server relay /relay send-proxy-v2
-frontend relay
+)";
+constexpr char kRelay[] = R"(frontend relay
   bind @DIR@/empty/relay accept-proxy user haproxy mode 600
   http-request set-var(req.route) req.fhdr(x-forwarded-route)
   http-request del-header x-forwarded-route
@@ -91,7 +91,9 @@ constexpr char kAccessLog[] =
     "  log-format '%[var(txn.owner)] %[date(0,us)] %ci %ST %B %Ta %HM"
     " %[var(txn.scheme)]://%[var(txn.host)]%HPO %HV %{+Q,+E}[var(txn.agent)]'\n";
 
-// Only requests without an effect are repeated.
+// Only requests without an effect are repeated. HAProxy 2.6 loses a response of the relay that
+// arrives while it still sends the request, and then tells the client to repeat that. So a short
+// request is sent in one piece, and a long one is refused before it reaches the relay.
 constexpr char kForwarding[] = R"(  http-request del-header x-forwarded -m beg
   http-request del-header x_forwarded -m beg
   http-request del-header x_real_ip
@@ -104,11 +106,16 @@ constexpr char kForwarding[] = R"(  http-request del-header x-forwarded -m beg
   http-request add-header x-forwarded-port 80 if !secure
   http-request disable-l7-retry unless METH_GET
   option forwardfor
+  acl repeatable method GET HEAD OPTIONS
+  acl grpc req.fhdr(content-type) -m beg application/grpc
+  acl short req.hdr_val(content-length) le 32768
+  http-request wait-for-body time 1h if !repeatable !grpc short
   http-request set-var(req.route) var(txn.key),map_beg(@DIR@/https.map) if secure
   http-request set-var(req.route) var(txn.key),map_beg(@DIR@/http.map) if !secure
-@AUTHORITY@  acl repeatable method GET HEAD OPTIONS
-  acl grpc req.fhdr(content-type) -m beg application/grpc
-  use_backend to_relay if !repeatable !grpc !{ var(req.route) -m str redirect }
+@AUTHORITY@  acl has_servers var(req.route),nbsrv gt 0
+  acl has_rules var(req.route) -m beg route_
+  use_backend to_%[var(req.route)] if !repeatable !grpc has_servers has_rules !short
+  use_backend to_relay if !repeatable !grpc has_servers
   use_backend %[var(req.route)]
   default_backend unknown
 )";
@@ -158,10 +165,14 @@ std::string Frontend(const std::string& scheme, const model::ProxySetting& setti
 
 }  // namespace
 
+std::string RelayBackendText(const std::string& name, const std::string& rules) {
+  return absl::StrCat("backend to_", name, "\n", rules, kToRelay);
+}
+
 std::string FrontendsText(const model::ProxySetting& setting, const Site& site) {
   return absl::StrReplaceAll(
-      absl::StrCat(kRelay, kGrpcFailureTable, Frontend("http", setting, site),
-                   Frontend("https", setting, site)),
+      absl::StrCat(RelayBackendText("relay", ""), kRelay, kGrpcFailureTable,
+                   Frontend("http", setting, site), Frontend("https", setting, site)),
       {{"@AUTHORITY@", kAuthority}});
 }
 

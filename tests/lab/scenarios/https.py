@@ -19,6 +19,7 @@ SITE = {"web": 'environment: {NAME: web}, x-ports: ["Shop.Test:8000/https", "pla
         "api": """environment: {NAME: api}, x-ports: [
       {host: shop.test, path: /api/, port: 8000, strip_path: true, allow: [10.99.0.1, "fd00::/8"]},
       {host: shop.test, path: /admin, port: 8000, basic_auth: "${LOGIN}"},
+      {host: part.test, path: /api, port: 8000},
       {host: office.test, port: 8000, allow: [192.0.2.0/24]}]"""}
 HTTP2_ONLY = f"""\
   rpc:
@@ -68,6 +69,16 @@ def require_post_arrives_once(lab: Lab, site: Project) -> None:
     require(dropped == len(lab.hosts), f"{len(lab.hosts)} requests arrived {dropped} times")
 
 
+def require_refusals_are_final(lab: Lab) -> None:
+    """HAProxy 2.6 can lose a response that precedes the end of the request, and then tells curl to connect again."""
+    lab.user.run("truncate", "--size=100K", "/root/upload")
+    for url, status in (("https://office.test/", 403), ("https://shop.test/admin", 401), ("https://part.test/", 404)):
+        for _ in range(3):
+            require_page(lab, url, {"status": status, "connections": 1}, "--data", "x")
+            # curl 7.88 drops a response if the server cancels the rest of the upload.
+            require_page(lab, url, {"connections": 1}, "--data-binary", "@/root/upload")
+
+
 def require_own_certificate_replaces_ours(lab: Lab) -> None:
     self_signed(lab.user, "/root/own", "DNS:shop.test")
     for words, ca in ((("add", "/root/own.key", "/root/own.crt"), "/root/own.crt"), (("rm", "shop.test"), TRUSTED)):
@@ -109,6 +120,7 @@ def routes(programs: Path) -> str:
         lab.user.run("truncate", "--size=100M", "/root/large")
         require_page(lab, "https://shop.test/", {"bytes": 100 << 20}, "-X", "POST", "-T", "/root/large")
         require_post_arrives_once(lab, site)
+        require_refusals_are_final(lab)
         stored = lab.kvctl("get", "--prefix", "/keelson/places/").stdout
         require("PRIVATE KEY" not in stored and login[-20:] not in stored, "every user can read a secret")
         thief = echo_project(lab, "thief", {"web": 'x-ports: ["shop.test:8000"]'}).up(check=False)

@@ -79,6 +79,15 @@ def require_refusals_are_final(lab: Lab) -> None:
             require_page(lab, url, {"connections": 1}, "--data-binary", "@/root/upload")
 
 
+def require_uploads_pass_the_rules(lab: Lab) -> None:
+    lab.user.run("truncate", "--size=100K", "/root/upload")
+    arrived = {"name": "api", "bytes": 100 << 10, "x-forwarded-for": lab.user.address}
+    for version in ("--http2", "--http1.1"):
+        upload = (version, "--data-binary", "@/root/upload")
+        require_page(lab, "https://shop.test/admin/", arrived, "--user", "ann:secret", *upload)
+        require_page(lab, "https://shop.test/api/api/v1", {**arrived, "path": "/api/v1"}, *upload)
+
+
 def require_own_certificate_replaces_ours(lab: Lab) -> None:
     self_signed(lab.user, "/root/own", "DNS:shop.test")
     for words, ca in ((("add", "/root/own.key", "/root/own.crt"), "/root/own.crt"), (("rm", "shop.test"), TRUSTED)):
@@ -121,6 +130,7 @@ def routes(programs: Path) -> str:
         require_page(lab, "https://shop.test/", {"bytes": 100 << 20}, "-X", "POST", "-T", "/root/large")
         require_post_arrives_once(lab, site)
         require_refusals_are_final(lab)
+        require_uploads_pass_the_rules(lab)
         stored = lab.kvctl("get", "--prefix", "/keelson/places/").stdout
         require("PRIVATE KEY" not in stored and login[-20:] not in stored, "every user can read a secret")
         thief = echo_project(lab, "thief", {"web": 'x-ports: ["shop.test:8000"]'}).up(check=False)

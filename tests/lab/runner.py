@@ -17,6 +17,8 @@ from lab.engines import Engine
 from lab.progress import Progress
 
 CALM_CHECKS_AT_ONCE = 4
+# The containers that checks leave behind keep running, and the health checks of a hundred saturate two cores.
+CALM_CHECKS_PER_CLEANUP = 16
 LINES_OF_A_CAUSE = 25
 
 
@@ -92,8 +94,9 @@ class Runner:
 
     def _run_group(self, checks: Sequence[Check]) -> None:
         """Runs checks that need the same engines."""
-        if calm := [check for check in checks if check.calm]:
-            self._run_together(calm)
+        calm = [check for check in checks if check.calm]
+        for first in range(0, len(calm), CALM_CHECKS_PER_CLEANUP):
+            self._run_together(calm[first:first + CALM_CHECKS_PER_CLEANUP])
         for check in sorted(checks, key=lambda one: one.spoils):
             if not check.calm:
                 self._run_together([check])

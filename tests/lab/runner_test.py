@@ -1,10 +1,11 @@
-"""The verdicts of the runner. These tests use scenarios that start no lab."""
+"""The verdicts of the runner, and its cleanups. These tests start no lab."""
 
 import contextlib
 import io
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 from lab.check import Alone, Check, KnownFault
 from lab.commands import Failure, require
@@ -77,3 +78,19 @@ class RunnerTest(unittest.TestCase):
                         for names in (["good", "bad"], ["good", "bad", "later"], ["good", "later"])]
         self.assertEqual(calls, ["good", "bad", "later"])
         self.assertEqual(verdicts, [False, False, True])
+
+    def test_the_containers_of_many_calm_checks_do_not_pile_up(self) -> None:
+        left_behind, at_cleanups = [], []
+
+        def clean() -> None:
+            at_cleanups.append(len(left_behind))
+            left_behind.clear()
+
+        checks = [Check(f"calm-{number}", "a sample", in_lab=lambda *_: left_behind.append(1) or "", calm=True)
+                  for number in range(80)]
+        with mock.patch("lab.runner.Lab") as lab, mock.patch("lab.runner.make_images"), \
+                contextlib.redirect_stdout(io.StringIO()):
+            lab.return_value.__enter__.return_value.clean = clean
+            self.assertTrue(Runner(Path(), [], brief=True).run(checks))
+        self.assertEqual(sum(at_cleanups), 80)
+        self.assertLessEqual(max(at_cleanups), 20)

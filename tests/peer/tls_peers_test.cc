@@ -38,6 +38,8 @@ class TlsPeersTest : public PeerNetworkTest {
     };
     PeerTransportOptions options;
     options.tls = tls;
+    // One thread does both sides of all handshakes, which takes seconds on a busy emulator.
+    options.handshake_timeout = std::chrono::seconds(30);
     return options;
   }
   TestMember& Add(uint64_t id, const std::string& certificate, const std::string& url = kUrl) {

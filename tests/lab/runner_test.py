@@ -80,13 +80,18 @@ class RunnerTest(unittest.TestCase):
         self.assertEqual(verdicts, [False, False, True])
 
     def test_the_containers_of_many_calm_checks_do_not_pile_up(self) -> None:
-        left_behind, at_cleanups = [], []
+        left_behind: list[object] = []
+        at_cleanups = []
+
+        def leave_a_container(lab: object, _: int) -> str:
+            left_behind.append(lab)
+            return ""
 
         def clean() -> None:
             at_cleanups.append(len(left_behind))
             left_behind.clear()
 
-        checks = [Check(f"calm-{number}", "a sample", in_lab=lambda *_: left_behind.append(1) or "", calm=True)
+        checks = [Check(f"calm-{number}", "a sample", in_lab=leave_a_container, calm=True)
                   for number in range(80)]
         with mock.patch("lab.runner.Lab") as lab, mock.patch("lab.runner.make_images"), \
                 contextlib.redirect_stdout(io.StringIO()):
